@@ -1,4 +1,4 @@
-// Tells the web app's other tabs to check their session (frontend/ui/src/app/session.ts).
+// Tells the web app's other tabs to check their session (frontend/ui/src/state/session.ts).
 (function () {
   var loggedOut = 'loggedOut' in document.documentElement.dataset;
   try {

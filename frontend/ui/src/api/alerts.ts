@@ -1,19 +1,15 @@
+import type { Routing } from '../model/answers';
+import type * as api from '../model/schema';
 import { getJSON, sendJSON, type Answer } from './http';
-import type * as api from './schema';
 
-export type Unit = NonNullable<api.StoredAlert['unit']>;
 export type StoredAlert = api.StoredAlert;
 export type StoredObjective = api.StoredObjective;
 export type StoredRule = api.StoredRule;
-export type Episode = api.RulerEpisode;
 export type RuleState = api.RulerEntry['state'];
-export type Rule = api.RulerEntry;
 export type Rules = api.RulerOverview;
 export type Preview = api.RulerPreview;
 export type Chart = api.RulerChart;
 export type RuleFile = api.RulerFile;
-export type Routing = api.NotifyRouting;
-export type Delivery = api.NotifyDelivery;
 export type Proposal = api.RulerProposal;
 export type Period = api.ProposePeriod;
 

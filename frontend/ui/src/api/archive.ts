@@ -1,5 +1,5 @@
+import type * as api from '../model/schema';
 import { getJSON, sendJSON, type Answer } from './http';
-import type * as api from './schema';
 
 export type ArchivedTrace = api.ArchiveEntry;
 export type Archive = api.ArchiveResponse;

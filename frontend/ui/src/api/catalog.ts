@@ -1,6 +1,6 @@
+import type * as api from '../model/schema';
 import { rangeParams } from '../model/time-range';
 import { getJSON, type Answer } from './http';
-import type * as api from './schema';
 
 /** The names of all services, sorted. */
 export async function getServices(signal?: AbortSignal): Promise<Answer<string[]>> {

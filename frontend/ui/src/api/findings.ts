@@ -1,12 +1,11 @@
+import type * as api from '../model/schema';
 import { rangeParams } from '../model/time-range';
 import { getJSON, type Answer } from './http';
-import type * as api from './schema';
 
 export type Cause = api.DifferencesCause;
 export type SpanRef = api.FindingsExample;
 export type Harm = api.FindingsHarm;
 export type Counts = api.FindingsCounts;
-export type Finding = api.FindingsFinding;
 export type Findings = api.FindingsResponse;
 
 /** Fetches the findings. Without causes, the server reads no spans and responds quickly. */

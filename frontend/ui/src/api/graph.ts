@@ -1,8 +1,8 @@
+import type * as api from '../model/schema';
 import type { Graph } from '../model/service-map';
 import { rangeParams } from '../model/time-range';
 import { asOfNow } from '../model/trouble';
 import { getJSON, type Answer } from './http';
-import type * as api from './schema';
 
 export type NodeKind = api.ServicemapNode['kind'];
 export type Figures = api.ServicemapFigures;

@@ -1,7 +1,7 @@
-import { tenantHeaders } from '../app/login';
-import { apiURL, currentEnvironment } from '../app/router';
-import { endSession } from '../app/session';
-import { createStore } from '../app/store';
+import { tenantHeaders } from '../state/login';
+import { apiURL, currentEnvironment } from '../state/router';
+import { endSession } from '../state/session';
+import { createStore } from '../state/store';
 import { environmentParam, takesEnvironment } from '../model/environments';
 import { parseCompleteness, type Completeness } from './completeness';
 

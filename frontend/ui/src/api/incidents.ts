@@ -1,9 +1,6 @@
+import type { History, Review } from '../model/answers';
+import type * as api from '../model/schema';
 import { getJSON, sendJSON, type Answer } from './http';
-import type * as api from './schema';
-
-export type Review = api.IncidentsReview;
-export type Incident = api.IncidentsIncident;
-export type History = api.IncidentsHistory;
 
 export const getIncidents = (params: Record<string, string>, signal: AbortSignal): Promise<Answer<History>> =>
   getJSON<History>('api/clew/incidents', { ...params, limit: '500' }, signal);

@@ -1,8 +1,8 @@
-import type { ShownRange } from '../app/range';
+import type * as api from '../model/schema';
+import type { ShownRange } from '../state/range';
 import { serviceParams, type ServiceID } from '../model/services';
 import { rangeParams } from '../model/time-range';
 import { getJSON, type Answer } from './http';
-import type * as api from './schema';
 
 export type Notice = api.InstrumentationNotice;
 

@@ -1,4 +1,4 @@
-import type * as api from './schema';
+import type * as api from '../model/schema';
 
 export type Lack = api.FindingsLack;
 

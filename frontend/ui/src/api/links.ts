@@ -1,9 +1,9 @@
 import { parseTraceID } from '../model/ids';
 import type { LinkPatterns } from '../model/link-patterns';
+import type { OTLPKeyValue } from '../model/otlp';
 import { rangeParams } from '../model/time-range';
 import { quote, spanset } from '../model/traceql';
 import { getJSON, type Answer } from './http';
-import type { OTLPKeyValue } from './otlp';
 
 /** The tenant's links to other tools. */
 export const getLinkPatterns = (signal: AbortSignal): Promise<Answer<LinkPatterns>> => getJSON('api/clew/links', {}, signal);

@@ -1,9 +1,7 @@
+import type * as api from '../model/schema';
 import { rangeParams, type TimeRange } from '../model/time-range';
 import { getJSON, type Answer } from './http';
-import type * as api from './schema';
 
-export type Tokens = api.GenaiTokens;
-export type Usage = api.GenaiUsage;
 export type Totals = Pick<api.LlmTranscriptResponse, 'total' | 'currency' | 'unknownAttributes'>;
 export type UsageRow = api.LlmRow;
 export type Dimension = 'model' | 'service' | 'user' | 'conversation';

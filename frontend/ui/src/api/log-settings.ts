@@ -1,5 +1,5 @@
+import type * as api from '../model/schema';
 import { getJSON, type Answer } from './http';
-import type * as api from './schema';
 
 export type LogSettings = api.LogSettingsResponse;
 

@@ -1,12 +1,10 @@
-import { useRange } from '../app/range';
+import type { Mute, NewMute } from '../model/answers';
+import type * as api from '../model/schema';
+import { useRange } from '../state/range';
 import { getJSON, sendJSON, type Answer } from './http';
-import type * as api from './schema';
 import { useCached } from './use-cached';
 
 export type Receiver = api.NotifyReceiver;
-export type Conditions = Omit<NewMute, 'for' | 'comment'>;
-export type Mute = api.NotifyMute;
-export type NewMute = api.NotifyMuteRequest;
 export type Notifications = api.NotifyStatus;
 
 const route = 'api/clew/notifications';

@@ -1,5 +1,5 @@
 import { useLayoutEffect } from 'preact/hooks';
-import { createStore } from '../app/store';
+import { createStore } from '../state/store';
 import type { APIError } from './http';
 
 /** The answers that the page still shows although their refresh has failed. at is when one was loaded. */

@@ -1,5 +1,5 @@
+import type * as api from '../model/schema';
 import { getJSON, sendJSON, type Answer } from './http';
-import type * as api from './schema';
 
 export type TeamQuery = api.SavedqueriesQuery;
 export type TeamQueries = api.QueriesResponse;

@@ -1,8 +1,8 @@
+import type * as api from '../model/schema';
 import { serviceParams, type ServiceID } from '../model/services';
 import { rangeParams } from '../model/time-range';
 import { rowAsOfNow } from '../model/trouble';
 import { getJSON, type Answer } from './http';
-import type * as api from './schema';
 
 export type Line = Lines['rate'];
 export type Lines = api.ServicemapLines;

@@ -1,5 +1,5 @@
+import type * as api from '../model/schema';
 import { getJSON, type Answer } from './http';
-import type * as api from './schema';
 import type { Selection } from '../model/selection';
 import { rangeParams } from '../model/time-range';
 

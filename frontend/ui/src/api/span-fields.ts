@@ -1,6 +1,6 @@
 // Fetches field names and values for autocomplete from the Tempo API.
 import { getJSON, type Answer } from './http';
-import { currentEnvironment } from '../app/router';
+import { currentEnvironment } from '../state/router';
 import { rangeParams } from '../model/time-range';
 import { attribute, quote, spanset } from '../model/traceql';
 import { isDuration, isKeyword, narrow } from '../model/traceql-query';

@@ -1,8 +1,8 @@
 // TraceQL searches through the Tempo API.
 import { getJSON, type Answer } from './http';
 import { labelText, type Label } from './span-metrics';
-import { tenantHeaders } from '../app/login';
-import { apiURL } from '../app/router';
+import { tenantHeaders } from '../state/login';
+import { apiURL } from '../state/router';
 import { sum } from '../model/heatmap';
 import { rangeParams } from '../model/time-range';
 import { readSyntaxError, type QuerySyntaxError } from '../model/traceql-tokens';

@@ -1,12 +1,13 @@
 // The ways from a count to its spans, from a span to its pages, and from a name to its page.
+import type { Names } from '../model/answers';
+import type * as api from '../model/schema';
+import type { Converted, FrequentValues, ListQuery } from '../model/summaries';
 import { rangeParams } from '../model/time-range';
 import { getJSON, type Answer } from './http';
-import type * as api from './schema';
-import { getListing, timeParams, type Converted, type FrequentValues, type ListQuery } from './summaries';
+import { getListing, timeParams } from './summaries';
 
 /** A count of spans, with the first of their traces. */
 export type SpansOfCount = Converted<api.SpansResponse>;
-export type Names = api.NamesResponse;
 
 export const getSpans = (selection: Record<string, string>, list: ListQuery, signal: AbortSignal): Promise<Answer<SpansOfCount>> =>
   getListing<api.SpansResponse>('api/clew/spans', [], list, signal, selection);

@@ -1,7 +1,7 @@
+import type * as api from '../model/schema';
 import { rangeParams } from '../model/time-range';
 import { asOfNow } from '../model/trouble';
 import { getJSON, type Answer } from './http';
-import type * as api from './schema';
 
 export type Timings = api.StatementsFigures;
 export type Example = api.StatementsExample;

@@ -1,5 +1,5 @@
+import type { TraceSummary } from '../model/summaries';
 import { getText, parseJSON, type Answer } from './http';
-import type { TraceSummary } from './summaries';
 
 // The v3 API cannot fetch several traces by ID, but the legacy API can. It returns whole traces, which this file
 // summarizes as the server does for a search.

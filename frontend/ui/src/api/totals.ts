@@ -1,6 +1,6 @@
+import type * as api from '../model/schema';
 import { rangeParams } from '../model/time-range';
 import { getJSON } from './http';
-import type * as api from './schema';
 
 /** What the TraceQL queries of a time range need in order to count as the other pages do. */
 export interface Counting {

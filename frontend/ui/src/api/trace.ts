@@ -1,6 +1,6 @@
 import { getJSON, getText, parseJSON, type Answer } from './http';
-import { ending, type OTLPTraces } from './otlp';
-import type * as api from './schema';
+import { ending, type OTLPTraces } from '../model/otlp';
+import type * as api from '../model/schema';
 
 export interface TraceAnswer {
   traces: OTLPTraces;

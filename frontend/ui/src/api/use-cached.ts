@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks';
-import { currentEnvironment } from '../app/router';
+import { currentEnvironment } from '../state/router';
 import type { Answer, APIError } from './http';
 import { useOutdated } from './outdated';
 import { useAnswer, type Loaded } from './use-answer';

@@ -1,12 +1,12 @@
 import { useMemo } from 'preact/hooks';
-import { severalEnvironments } from '../app/environments';
-import { useRange, type ShownRange } from '../app/range';
-import { useStore } from '../app/store';
+import { severalEnvironments } from '../state/environments';
+import { useRange, type ShownRange } from '../state/range';
+import { useStore } from '../state/store';
 import { earlierEnd, keptSince, type Check, type Release } from '../model/release';
+import type * as api from '../model/schema';
 import { serviceParams, type ServiceID } from '../model/services';
 import { rangeParams, type TimeRange } from '../model/time-range';
 import { getJSON, type Answer } from './http';
-import type * as api from './schema';
 import { useCached } from './use-cached';
 
 export type Deployment = api.ServicemapMark;

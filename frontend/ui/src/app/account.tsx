@@ -1,4 +1,4 @@
-import { account } from './login';
+import { account } from '../state/login';
 import { Icon } from '../components/icon';
 import { Menu } from '../components/menu';
 import { Message } from '../components/message';

@@ -1,6 +1,6 @@
 // With multitenancy, and neither the gateway nor a proxy to name the tenant, the user names it.
-import { chosenTenant, tenantParam } from './login';
-import { apiURL, useLocation } from './router';
+import { chosenTenant, tenantParam } from '../state/login';
+import { apiURL, useLocation } from '../state/router';
 import { Message } from '../components/message';
 
 /** Asks for the tenant, and loads the current page again with it. */

@@ -1,6 +1,6 @@
 import { useEffect, useRef } from 'preact/hooks';
-import { shortcutGroups } from './keyboard';
-import { useStore } from './store';
+import { shortcutGroups } from '../state/keyboard';
+import { useStore } from '../state/store';
 import { IconButton } from '../components/icon-button';
 
 /** Lists the keyboard shortcuts of the current page. */

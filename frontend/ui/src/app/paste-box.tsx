@@ -1,12 +1,13 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { useShortcuts } from './keyboard';
-import { rangeHref, useRange } from './range';
-import { navigate } from './router';
+import { useShortcuts } from '../state/keyboard';
+import { rangeHref, useRange } from '../state/range';
+import { navigate } from '../state/router';
 import { getServices } from '../api/catalog';
-import { getErrorNames, type ErrorGroup } from '../api/errors';
-import { getNames, type Names } from '../api/spans';
+import { getErrorNames } from '../api/errors';
+import { getNames } from '../api/spans';
 import { Icon } from '../components/icon';
 import { ServiceName } from '../components/service-name';
+import type { ErrorGroup, Names } from '../model/answers';
 import { destinations, namedPages, type Destination } from '../model/destinations';
 import '../styles/paste-box.css';
 

@@ -1,9 +1,5 @@
 import type { ComponentType } from 'preact';
-
-/** A page's props: the path parameters that its pattern names. */
-export interface PageProps {
-  params: Record<string, string>;
-}
+import type { PageProps } from '../state/router';
 
 export interface Route {
   /** A path pattern, in which segments that start with a colon match anything: "/trace/:id". */

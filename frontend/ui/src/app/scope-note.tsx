@@ -1,7 +1,7 @@
 import { Banner } from '../components/banner';
 import { namespaceWords } from '../model/hidden';
-import { useNamespaces } from './namespaces';
-import { useEnvironment, useLocation } from './router';
+import { useNamespaces } from '../state/namespaces';
+import { useEnvironment, useLocation } from '../state/router';
 import type { Route } from './routes';
 
 /** Reports whether a page applies the picker of namespaces. One that has opened a service or a namespace shows all of it. */

@@ -7,10 +7,10 @@ import { Banner } from '../components/banner';
 import { clockTime } from '../model/figures';
 import { formatAgo } from '../model/format';
 import { rangeUpTo } from '../model/time-range';
-import { setRange, useChosenRange, useRange } from './range';
-import { useEnvironment, useLocation } from './router';
-import { useStore } from './store';
-import { environmentsWithSpans } from './tenant';
+import { setRange, useChosenRange, useRange } from '../state/range';
+import { useEnvironment, useLocation } from '../state/router';
+import { useStore } from '../state/store';
+import { environmentsWithSpans } from '../components/tenant';
 
 /** How often an age is updated, and at most how often the newest spans are looked for, in milliseconds. */
 const interval = 10_000;

@@ -1,6 +1,6 @@
-import type { Finding } from '../api/findings';
-import { currentEnvironment, href } from '../app/router';
+import { currentEnvironment, href } from '../state/router';
 import { alertOnFinding, subjectParams, withoutEnvironment, type Subject } from '../model/alert-subject';
+import type { Finding } from '../model/answers';
 import { Icon } from './icon';
 
 /** Returns the URL of the editor for a new alert or objective. more has further URL parameters. */

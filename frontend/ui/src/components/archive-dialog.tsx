@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { archiveTrace, releaseTrace, type Archive, type ArchivedTrace } from '../api/archive';
-import { account } from '../app/login';
-import { announce } from '../app/announce';
-import { href } from '../app/router';
+import { account } from '../state/login';
+import { announce } from '../state/announce';
+import { href } from '../state/router';
 import { clockTime } from '../model/figures';
 import { Field } from './field';
 import '../styles/archive.css';

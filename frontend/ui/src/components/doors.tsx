@@ -1,6 +1,6 @@
 // Links from names and counts to what they stand for.
 import type { ComponentChildren } from 'preact';
-import { rangeHref } from '../app/range';
+import { rangeHref } from '../state/range';
 import { countedParams, type CountedSpans } from '../model/counted';
 import { formatPercent } from '../model/figures';
 import { groupDigits, plural } from '../model/format';

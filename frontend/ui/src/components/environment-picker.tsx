@@ -1,9 +1,9 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { getEnvironments } from '../api/environments';
 import { useAnswer } from '../api/use-answer';
-import { useRange } from '../app/range';
-import { setEnvironment, useEnvironment } from '../app/router';
-import { useTenant } from '../app/tenant';
+import { useRange } from '../state/range';
+import { setEnvironment, useEnvironment } from '../state/router';
+import { useTenant } from './tenant';
 import { environmentWords } from '../model/environments';
 import { plural } from '../model/format';
 import { Combobox } from './combobox';

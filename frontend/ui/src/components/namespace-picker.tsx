@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks';
 import { getNamespaces } from '../api/namespaces';
 import { useCached } from '../api/use-cached';
-import { setNamespaces, useNamespaces } from '../app/namespaces';
-import { useRange } from '../app/range';
+import { setNamespaces, useNamespaces } from '../state/namespaces';
+import { useRange } from '../state/range';
 
 /** How long the list waits for the page's own requests, in milliseconds. */
 const headStart = 500;

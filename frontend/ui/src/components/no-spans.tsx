@@ -1,8 +1,8 @@
 import { getServices } from '../api/catalog';
 import { getNewest } from '../api/environments';
 import type { Answer } from '../api/http';
-import { account, chosenTenant, metaContent } from '../app/login';
-import { apiURL } from '../app/router';
+import { account, chosenTenant, metaContent } from '../state/login';
+import { apiURL } from '../state/router';
 import { onlyClew } from '../model/own-service';
 import { CopyButton } from './copy-button';
 import { Message } from './message';

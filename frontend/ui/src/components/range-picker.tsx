@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { refresh, setRange, useChosenRange, useRange } from '../app/range';
+import { refresh, setRange, useChosenRange, useRange } from '../state/range';
 import { lookbackWords, parseLookback } from '../model/durations';
 import { zoneName } from '../model/local-time';
 import { centred, fixedRange, localTime, rangeWords, shifted, zoomedOut, type TimeRange } from '../model/time-range';

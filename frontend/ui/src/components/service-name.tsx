@@ -1,4 +1,4 @@
-import { serviceColor } from '../app/service-colors';
+import { serviceColor } from './service-colors';
 import { serviceLabel, type ServiceID } from '../model/services';
 
 /** A service name with its colour, which is the same on every page. A long name is truncated, and a right-to-left

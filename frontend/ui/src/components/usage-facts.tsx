@@ -1,4 +1,5 @@
-import type { Totals, Usage } from '../api/llm';
+import type { Totals } from '../api/llm';
+import type { Usage } from '../model/answers';
 import type { CountedSpans } from '../model/counted';
 import { costGaps, costWords, formatCount, tokenDetails, tokenWords } from '../model/llm';
 import { Banner } from './banner';

@@ -1,5 +1,5 @@
 import { useEffect } from 'preact/hooks';
-import { refresh } from '../app/range';
+import { refresh } from '../state/range';
 
 /** Refreshes the time range at an interval while the tab is visible. 0 disables it. */
 export function useRefreshing(every: number): void {

@@ -1,8 +1,8 @@
 // The verdict of the release check. No page judges a version by itself.
 import type { ComponentChildren } from 'preact';
 import { useCheck } from '../api/versions';
-import { rangeHref, useRange } from '../app/range';
-import { href } from '../app/router';
+import { rangeHref, useRange } from '../state/range';
+import { href } from '../state/router';
 import { comparedWords, decidingReasons, earlierEnd, verdictWords, type Release, type Check } from '../model/release';
 import { serviceSubject } from '../model/subject';
 import { fixedRange, type TimeRange } from '../model/time-range';

@@ -1,7 +1,6 @@
 // What an alert can be about. A chart links to the editor with its subject in the URL.
-import type { Unit } from '../api/alerts';
-import type { Finding } from '../api/findings';
 import { exact, inputUnits } from './alerts';
+import type { Finding, Unit } from './answers';
 import { noEnvironment } from './environments';
 import { isOfAllServices } from './findings';
 import { otherSpans } from './own-service';

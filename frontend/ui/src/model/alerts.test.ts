@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import type { Rule } from '../api/alerts';
-import type { Finding } from '../api/findings';
 import { alertOnFinding } from './alert-subject';
 import { goodPercent, watches, withoutSlower } from './alerts';
+import type { Finding, Rule } from './answers';
 import { serviceSubject } from './subject';
 
 test('the share of good calls is rounded down', () => {

@@ -1,5 +1,5 @@
 // Describes alerts in words.
-import type { Episode, Rule, Unit } from '../api/alerts';
+import type { Episode, Rule, Unit } from './answers';
 import { noEnvironment } from './environments';
 import { clockTime, formatNumber, formatPercent, formatSeconds } from './figures';
 import type { Subject } from './subject';

@@ -1,7 +1,7 @@
 // Changes a search when the user keeps or excludes a value of an attribute.
-import type { SummaryQuery } from '../api/summaries';
 import { otherSpans } from './own-service';
 import { checkForm, emptyForm, sameSpanMatters, timeOf, type SearchForm } from './search-form';
+import type { SummaryQuery } from './summaries';
 import { spanset } from './traceql';
 import { conditionsOf, narrow, queryParts, without } from './traceql-query';
 import { spell, splitAt, words } from './traceql-tokens';

@@ -1,4 +1,4 @@
-import { ending, type OTLPTraces } from '../api/otlp';
+import { ending, type OTLPTraces } from './otlp';
 import { durationOf, kindOf, type Resource, type Trace } from './trace';
 import { textOf } from './values';
 

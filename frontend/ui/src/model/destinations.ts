@@ -1,5 +1,4 @@
-import type { ErrorGroup } from '../api/errors';
-import type { Names } from '../api/spans';
+import type { ErrorGroup, Names } from './answers';
 import { complete } from './complete';
 import { gap, titleOf } from './error-groups';
 import { serviceLabel } from './services';

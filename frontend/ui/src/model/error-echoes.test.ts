@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ErrorGroup } from '../api/errors';
-import type { Finding } from '../api/findings';
+import type { ErrorGroup, Finding } from './answers';
 import { foldEchoes, originsOf } from './error-echoes';
 
 const group = (id: string, count: number, origins: Record<string, number> = {}, state = 'ongoing'): ErrorGroup =>

@@ -1,5 +1,4 @@
-import type { ErrorGroup, ErrorOrigin } from '../api/errors';
-import type { Finding } from '../api/findings';
+import type { ErrorGroup, ErrorOrigin, Finding } from './answers';
 import { gap } from './error-groups';
 
 /** The part of a group's errors that only repeats one origin. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ErrorGroup, ErrorGroups } from '../api/errors';
+import type { ErrorGroup, ErrorGroups } from './answers';
 import { codeOf, hasStopped, titleOf, wordsOf } from './error-groups';
 
 test('a group shows its code once', () => {

@@ -1,4 +1,4 @@
-import type { ErrorGroup, ErrorGroups } from '../api/errors';
+import type { ErrorGroup, ErrorGroups } from './answers';
 import { clockRange, clockTime } from './figures';
 import { untilNow } from './time-range';
 import { anyOf, ofOperation, ofService, spanset } from './traceql';

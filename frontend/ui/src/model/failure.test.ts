@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ending } from '../api/otlp';
+import { ending } from './otlp';
 import { failureOrigin } from './failure';
 import { testTraces, type Row } from './testing';
 import { buildTrace, nameOf } from './trace';

@@ -1,4 +1,4 @@
-import { ending } from '../api/otlp';
+import { ending } from './otlp';
 import { mainRoot, type Trace } from './trace';
 
 /** Reports whether the request has failed. It can succeed although some spans have errors. */

@@ -1,7 +1,7 @@
 import { isSpanID } from './ids';
+import type { OTLPKeyValue } from './otlp';
 import { kindOf, nameOf, serviceOf, type Trace } from './trace';
 import { textOf } from './values';
-import type { OTLPKeyValue } from '../api/otlp';
 
 /** A find query: span IDs of which any may match, or words that must all match. */
 export type Query = { ids: Set<string> } | { words: string[] };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Finding } from '../api/findings';
+import type { Finding } from './answers';
 import { calmSince, failedRequests, firstOf, withNames } from './findings';
 
 const titleOf = (service: string): string => withNames({ service, title: `${service} is 4 times slower` } as Finding);

@@ -1,5 +1,5 @@
 // Relates findings to the services and operations of a page.
-import type { Finding } from '../api/findings';
+import type { Finding } from './answers';
 import { groupDigits } from './format';
 import { isolated } from './search-form';
 import type { ServiceID } from './services';

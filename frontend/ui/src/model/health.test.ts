@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Episode } from '../api/alerts';
-import type { Finding } from '../api/findings';
+import type { Episode, Finding } from './answers';
 import { formatPercent } from './figures';
 import { incidentFigure, incidentOf, problemOf } from './health';
 

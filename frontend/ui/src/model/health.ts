@@ -1,7 +1,6 @@
 // The health that all pages agree on. Their own figures compare with the previous period, in which a long incident
 // looks normal.
-import type { Episode } from '../api/alerts';
-import type { Finding } from '../api/findings';
+import type { Episode, Finding } from './answers';
 import { changeValues, clockTime, formatFigure } from './figures';
 import { blamedService, blames, concerns, hasBefore, isOfAllServices, isSameService, nameInText, wordsOf } from './findings';
 import type { Health, Problem, Row } from './service-map';

@@ -1,4 +1,4 @@
-import type { OTLPKeyValue } from '../api/otlp';
+import type { OTLPKeyValue } from './otlp';
 
 /** Reports whether a resource's spans are redacted for a namespace-restricted user. null namespaces means no
  * restriction. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { History, Incident } from '../api/incidents';
+import type { History, Incident } from './answers';
 import { axisOf, withRecent } from './incidents';
 
 test('recent incidents join the stored ones, and each is listed once', () => {

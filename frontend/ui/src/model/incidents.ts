@@ -1,5 +1,5 @@
 // Arranges incidents on a time line.
-import type { History, Incident, Review } from '../api/incidents';
+import type { History, Incident, Review } from './answers';
 
 export const reviewWords: Record<Review['status'], string> = { acknowledged: 'Acknowledged', dismissed: 'Dismissed' };
 

@@ -1,5 +1,5 @@
-import type { OTLPKeyValue } from '../api/otlp';
-import type * as api from '../api/schema';
+import type { OTLPKeyValue } from './otlp';
+import type * as api from './schema';
 import { mainRoot, nameOf, serviceOf, type Trace } from './trace';
 import { textOf } from './values';
 

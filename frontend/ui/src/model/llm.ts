@@ -1,4 +1,4 @@
-import type { Tokens, Usage } from '../api/llm';
+import type { Tokens, Usage } from './answers';
 import { groupDigits, plural } from './format';
 
 export const formatCount = (n: number): string => groupDigits(Math.round(n));

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Finding } from '../api/findings';
-import type { Mute } from '../api/notifications';
+import type { Finding, Mute } from './answers';
 import { incidentConditions, isOwnMute, meets, scopeWords } from './mutes';
 
 test('a condition ignores case, and only its * is special', () => {

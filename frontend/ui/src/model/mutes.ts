@@ -1,7 +1,6 @@
 // Describes mutes. The server says which of them select an alert.
-import type { Finding } from '../api/findings';
-import type { Conditions, Mute } from '../api/notifications';
 import { inEnvironment } from './alerts';
+import type { Conditions, Finding, Mute } from './answers';
 import { noEnvironment } from './environments';
 
 /** The name of the alerts of incidents. */

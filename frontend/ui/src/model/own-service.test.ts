@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ErrorGroups } from '../api/errors';
+import type { ErrorGroups } from './answers';
 import { errorsOfOthers, mapOfOthers, otherSpans, usersPart } from './own-service';
 import type { Graph } from './service-map';
 import { suitedLookback } from './time-range';

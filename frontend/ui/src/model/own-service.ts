@@ -1,4 +1,4 @@
-import type { ErrorGroups } from '../api/errors';
+import type { ErrorGroups } from './answers';
 import type { Graph } from './service-map';
 
 /** The service of the spans that Clew makes about its own work. Default views leave it out. */

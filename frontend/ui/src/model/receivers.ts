@@ -1,5 +1,5 @@
 // Says where alerts go.
-import type { Delivery, Routing } from '../api/alerts';
+import type { Delivery, Routing } from './answers';
 
 export const noRoute = 'No route matches';
 

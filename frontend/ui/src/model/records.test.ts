@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { OTLPEvent, OTLPValue } from '../api/otlp';
-import { ending } from '../api/otlp';
+import { ending } from './otlp';
+import type { OTLPEvent, OTLPValue } from './otlp';
 import { countRecords, failureOf, recordsOf, severityOf } from './records';
 import { testTraces } from './testing';
 import { buildTrace } from './trace';

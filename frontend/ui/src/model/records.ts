@@ -1,5 +1,5 @@
 // The server attaches log records to their spans as events. See docs/logs.md for the attributes.
-import { ending, type OTLPEvent, type OTLPKeyValue, type OTLPValue } from '../api/otlp';
+import { ending, type OTLPEvent, type OTLPKeyValue, type OTLPValue } from './otlp';
 import { nameOf, serviceOf, type Trace } from './trace';
 import { textOf } from './values';
 

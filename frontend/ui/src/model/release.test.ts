@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Finding } from '../api/findings';
+import type { Finding } from './answers';
 import { earlierEnd, keptSince, releaseOf } from './release';
 import { fixedRange } from './time-range';
 

@@ -1,7 +1,7 @@
 // What the pages ask the release check about, and how they word its answer.
-import type { Finding } from '../api/findings';
-import type * as api from '../api/schema';
+import type { Finding } from './answers';
 import { clockRange } from './figures';
+import type * as api from './schema';
 import type { ServiceID } from './services';
 import { fixedRange, type TimeRange } from './time-range';
 import { plainValue } from './traceql-query';

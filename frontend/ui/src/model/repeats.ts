@@ -1,5 +1,5 @@
 // Finds repeated siblings by the rule of analysis/outline, so that the page and the terminal fold alike.
-import { ending } from '../api/otlp';
+import { ending } from './otlp';
 import { withAncestors } from './rows';
 import { childrenOf, durationOf, httpStatus, nameOf, type Trace } from './trace';
 

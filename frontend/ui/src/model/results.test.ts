@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TraceSummary } from '../api/summaries';
 import { complete } from './complete';
 import { ahead, arrange, servicesOf, titleOf } from './results';
+import type { TraceSummary } from './summaries';
 
 const trace = (traceId: string, start: bigint, duration: number): TraceSummary => ({
   traceId, start, duration, rootService: 'a', rootOperation: 'op', spans: 1, errors: 0, orphans: 0, services: [],

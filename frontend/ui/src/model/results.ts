@@ -1,5 +1,5 @@
-import type { Match, Sort, TraceSummary } from '../api/summaries';
 import { isolated } from './search-form';
+import type { Match, Sort, TraceSummary } from './summaries';
 
 /** An area of the plot: times in nanoseconds since 1970, durations in nanoseconds. */
 export interface Area {

@@ -1,7 +1,7 @@
-import type { Sort } from '../api/summaries';
 import { parseLookback } from './durations';
 import { parseTraceID } from './ids';
 import { emptyForm, sameSpanMatters, type SearchForm } from './search-form';
+import type { Sort } from './summaries';
 import { formatTags, parseTags, tagsFromAddress, type Tags } from './tags';
 import { defaultLookback } from './time-range';
 

@@ -1,7 +1,7 @@
-import type { SummaryQuery } from '../api/summaries';
 import { apiDuration, lookbackWords, parseDuration, parseLookback } from './durations';
 import { formatTime } from './format';
 import { usersPart } from './own-service';
+import type { SummaryQuery } from './summaries';
 import { parseTags } from './tags';
 import { defaultLookback } from './time-range';
 

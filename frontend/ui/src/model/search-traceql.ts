@@ -1,6 +1,6 @@
 // Converts between the search form and TraceQL, so that Traces and Explore lead to each other.
-import type { FoundValue, SummaryQuery } from '../api/summaries';
 import { emptyForm, type SearchForm } from './search-form';
+import type { FoundValue, SummaryQuery } from './summaries';
 import { formatTags, parseTags } from './tags';
 import { attribute, ofService, quote, spanset } from './traceql';
 import { conditionsOf, narrow, plainValue, shortField } from './traceql-query';

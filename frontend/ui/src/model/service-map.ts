@@ -1,5 +1,5 @@
 // The rows, nodes and edges of the service map, with what the pages add to them.
-import type * as api from '../api/schema';
+import type * as api from './schema';
 
 /** The worst that is known of a service, an operation or a dependency. */
 export interface Problem {

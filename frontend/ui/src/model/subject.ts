@@ -1,5 +1,5 @@
 // What a page can be about: a service, one of its operations, or a dependency. Each has one page with the same tabs.
-import type { Finding } from '../api/findings';
+import type { Finding } from './answers';
 import { readRole, type Role } from './roles';
 import { readService, serviceLabel, serviceOfNode, serviceParams, type ServiceID } from './services';
 import { otherOperations } from './traceql';

@@ -1,4 +1,4 @@
-import type { OTLPSpan, OTLPTraces } from '../api/otlp';
+import type { OTLPSpan, OTLPTraces } from './otlp';
 
 /** A span for tests: [name, parent's name or '', begin, end], in nanoseconds
  * after the start. Its ID is made of its name. */

@@ -1,4 +1,4 @@
-import { ending, type OTLPKeyValue, type OTLPScopeSpans, type OTLPSpan, type OTLPTraces } from '../api/otlp';
+import { ending, type OTLPKeyValue, type OTLPScopeSpans, type OTLPSpan, type OTLPTraces } from './otlp';
 import { order, type Problem } from './tree';
 import { textOf } from './values';
 

@@ -1,4 +1,4 @@
-import type { OTLPSpan } from '../api/otlp';
+import type { OTLPSpan } from './otlp';
 
 export type Problem =
   | { kind: 'missing-parent'; parent: string }

@@ -1,4 +1,4 @@
-import type { OTLPKeyValue, OTLPValue } from '../api/otlp';
+import type { OTLPKeyValue, OTLPValue } from './otlp';
 
 export type ValueType = 'string' | 'int' | 'double' | 'bool' | 'bytes' | 'array' | 'map' | 'empty';
 

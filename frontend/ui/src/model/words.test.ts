@@ -23,9 +23,9 @@ const dropped: [RegExp, string][] = [
   [/harmful|the harm/, 'impact'],
 ];
 
-// Tests run in the directory of package.json. src/api has the server's words.
+// Tests run in the directory of package.json. src/api and schema.ts have the server's words.
 const sources = readdirSync('src', { recursive: true, encoding: 'utf8' })
-  .filter((name) => /(?<!\.test)\.tsx?$/.test(name) && !name.startsWith('api/'));
+  .filter((name) => /(?<!\.test)\.tsx?$/.test(name) && !name.startsWith('api/') && name !== 'model/schema.ts');
 
 /** Blanks out comments, class names and the names of things in the API, none of which a user reads. */
 const shown = (source: string): string => source.replace(/\/\*[^]*?\*\/|(^|\s)\/\/.*|class=("[^"]*"|\{`[^`]*`\})|'findings?'/g, '');

@@ -1,6 +1,6 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { ChatMessage, Step, Transcript } from '../../api/llm';
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 import { clockTime, formatSeconds } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
 import { costWords, tokenDetails, tokenWords } from '../../model/llm';

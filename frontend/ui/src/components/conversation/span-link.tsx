@@ -1,6 +1,6 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 
 /** Opens a span's details without leaving the page. Only the trace page has it. */
 export const OpenSpan = createContext<((span: string) => void) | undefined>(undefined);

@@ -1,8 +1,8 @@
 import { useMemo } from 'preact/hooks';
 import { getObjectives, type Objective } from '../../api/objectives';
 import { useCached } from '../../api/use-cached';
-import type { ShownRange } from '../../app/range';
-import { href, useEnvironment } from '../../app/router';
+import type { ShownRange } from '../../state/range';
+import { href, useEnvironment } from '../../state/router';
 import { inEnvironment } from '../../model/alerts';
 import { formatPercent, formatSeconds } from '../../model/figures';
 import { Icon } from '../icon';

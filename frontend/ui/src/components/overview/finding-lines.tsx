@@ -1,4 +1,4 @@
-import type { Finding } from '../../api/findings';
+import type { Finding } from '../../model/answers';
 import { affectedCallers, affectedWords, nameInText, withNames } from '../../model/findings';
 import type { TimeRange } from '../../model/time-range';
 import { callerHref } from './finding-links';

@@ -1,7 +1,7 @@
 import { Fragment } from 'preact';
-import type { Finding } from '../../api/findings';
-import { rangeHref } from '../../app/range';
-import { currentEnvironment, currentLocation, href } from '../../app/router';
+import type { Finding } from '../../model/answers';
+import { rangeHref } from '../../state/range';
+import { currentEnvironment, currentLocation, href } from '../../state/router';
 import { affectedCallers, blamedService, calmSince, isOfAllServices, nameInText, wordsOf } from '../../model/findings';
 import { serviceSubject, type Subject } from '../../model/subject';
 import { fixedRange, sinceStart, type TimeRange } from '../../model/time-range';

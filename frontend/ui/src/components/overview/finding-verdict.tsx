@@ -1,9 +1,8 @@
 // The release check of the version that an incident names. Both render nothing for another incident.
-import type { Finding } from '../../api/findings';
-import type { Incident } from '../../api/incidents';
-import { severalEnvironments } from '../../app/environments';
-import { useRange } from '../../app/range';
-import { useStore } from '../../app/store';
+import type { Finding, Incident } from '../../model/answers';
+import { severalEnvironments } from '../../state/environments';
+import { useRange } from '../../state/range';
+import { useStore } from '../../state/store';
 import { releaseOf } from '../../model/release';
 import { ReleaseVerdict, VerdictPanel, VersionBadge } from '../verdict';
 

@@ -1,7 +1,7 @@
-import type { Episode } from '../../api/alerts';
-import { rangeHref } from '../../app/range';
-import { currentLocation, href } from '../../app/router';
+import { rangeHref } from '../../state/range';
+import { currentLocation, href } from '../../state/router';
 import { labelWords, measuredWords, timeWords, titleOf } from '../../model/alerts';
+import type { Episode } from '../../model/answers';
 import { Icon } from '../icon';
 import { Muted } from './muted';
 

@@ -1,4 +1,4 @@
-import { setNamespaces } from '../../app/namespaces';
+import { setNamespaces } from '../../state/namespaces';
 import { plural } from '../../model/format';
 
 /** Says how much the picker of namespaces hides. */

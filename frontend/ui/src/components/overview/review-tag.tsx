@@ -1,4 +1,4 @@
-import type { Review } from '../../api/incidents';
+import type { Review } from '../../model/answers';
 import { reviewWords } from '../../model/incidents';
 
 export function ReviewTag({ of }: { of?: Review }) {

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Points } from '../../api/services';
 import type { Deployment } from '../../api/versions';
-import { setQuery, useLocation } from '../../app/router';
+import { setQuery, useLocation } from '../../state/router';
 import { changeValues, changeWords, formatCalls, formatCallsBefore, formatPercent, formatSeconds } from '../../model/figures';
 import { wordsOf } from '../../model/findings';
 import { incidentFigure } from '../../model/health';

@@ -1,11 +1,12 @@
 import { useMemo } from 'preact/hooks';
 import { getFiring } from '../../api/alerts';
-import { getFindings, type Finding } from '../../api/findings';
+import { getFindings } from '../../api/findings';
 import { getNamespaces } from '../../api/namespaces';
 import { useCached } from '../../api/use-cached';
-import type { ShownRange } from '../../app/range';
-import { currentEnvironment } from '../../app/router';
+import type { ShownRange } from '../../state/range';
+import { currentEnvironment } from '../../state/router';
 import { withoutSlower } from '../../model/alerts';
+import type { Finding } from '../../model/answers';
 import { incidentOf, silentServices, type Known } from '../../model/health';
 
 export type Found = ReturnType<typeof useHealth>;

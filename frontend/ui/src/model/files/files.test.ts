@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import type { OTLPTraces } from '../../api/otlp';
+import type { OTLPTraces } from '../otlp';
 import { random, testTraces } from '../testing';
 import { buildTrace, kindOf, nameOf, serviceOf } from '../trace';
 import { readFiles } from './index';

@@ -1,6 +1,6 @@
-import type { OTLPResourceSpans, OTLPScopeSpans, OTLPTraces } from '../../api/otlp';
 import { formatSize } from '../bytes';
 import { plural } from '../format';
+import type { OTLPResourceSpans, OTLPScopeSpans, OTLPTraces } from '../otlp';
 import { buildTrace, mainRoot, nameOf, serviceOf } from '../trace';
 import { decode, documents } from './documents';
 import { fromJaeger } from './jaeger';

@@ -1,4 +1,4 @@
-import type { OTLPEvent, OTLPKeyValue, OTLPResourceSpans, OTLPValue } from '../../api/otlp';
+import type { OTLPEvent, OTLPKeyValue, OTLPResourceSpans, OTLPValue } from '../otlp';
 import { textOf } from '../values';
 import { fields, id, isFields, nanos, objects, text, type Fields } from './loose';
 import { Batches, stringPair } from './tags';

@@ -1,4 +1,4 @@
-import type { OTLPKeyValue, OTLPResourceSpans, OTLPSpan, OTLPValue } from '../../api/otlp';
+import type { OTLPKeyValue, OTLPResourceSpans, OTLPSpan, OTLPValue } from '../otlp';
 import { fields, id, isFields, kind, nanos, objects, statusCode, text, type Fields } from './loose';
 
 const snakeNames = new Map<string, string>();

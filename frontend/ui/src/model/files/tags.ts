@@ -1,4 +1,4 @@
-import type { OTLPKeyValue, OTLPResourceSpans, OTLPSpan } from '../../api/otlp';
+import type { OTLPKeyValue, OTLPResourceSpans, OTLPSpan } from '../otlp';
 import { textOf } from '../values';
 import { kind, statusCode } from './loose';
 

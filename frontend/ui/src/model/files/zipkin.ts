@@ -1,4 +1,4 @@
-import type { OTLPKeyValue, OTLPResourceSpans } from '../../api/otlp';
+import type { OTLPKeyValue, OTLPResourceSpans } from '../otlp';
 import { fields, id, kind, nanos, objects, text, Unreadable, type Fields } from './loose';
 import { Batches, stringPair } from './tags';
 

@@ -6,7 +6,7 @@
 //   step                 2 or 3
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Period } from '../../api/alerts';
-import { currentLocation, href, navigate, useLocation } from '../../app/router';
+import { currentLocation, href, navigate, useLocation } from '../../state/router';
 import { fieldPrefix, subjectParams, type Subject } from '../../model/alert-subject';
 import { environmentParam } from '../../model/environments';
 import { readEdits, type Draft } from './draft';

@@ -1,6 +1,7 @@
 // The editor's form. It holds unvalidated text, which ruleOf validates and converts.
-import type { StoredObjective, StoredRule, Unit } from '../../api/alerts';
+import type { StoredObjective, StoredRule } from '../../api/alerts';
 import { exact, inputUnits } from '../../model/alerts';
+import type { Unit } from '../../model/answers';
 import { apiDuration, parseDuration } from '../../model/durations';
 import type { Measure } from './measures';
 

@@ -1,7 +1,7 @@
 // The queries that the editor offers for a subject. origin.ts recognizes a stored rule by the text of its query, so
 // a changed text needs its old form there.
-import type { Unit } from '../../api/alerts';
 import type { Subject } from '../../model/alert-subject';
+import type { Unit } from '../../model/answers';
 import { isApart } from '../../model/roles';
 import type { Row } from '../../model/service-map';
 import { inService, serviceLabel } from '../../model/services';

@@ -1,8 +1,9 @@
 // Proposes the values of a new rule. The server tries them on the last week, in which it may fire only during incidents.
 import { getProposal, type Period, type Proposal } from '../../api/alerts';
-import { getIncidents, type Incident } from '../../api/incidents';
+import { getIncidents } from '../../api/incidents';
 import { useAnswer } from '../../api/use-answer';
 import { goodPercent } from '../../model/alerts';
+import type { Incident } from '../../model/answers';
 import { plural } from '../../model/format';
 import { isCause } from '../../model/health';
 import { endOf } from '../../model/incidents';

@@ -1,10 +1,11 @@
 import { useMemo } from 'preact/hooks';
-import { getChart, type Chart, type Rule } from '../../api/alerts';
+import { getChart, type Chart } from '../../api/alerts';
 import { useCached } from '../../api/use-cached';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { formatValue, labelWords } from '../../model/alerts';
+import type { Rule } from '../../model/answers';
 import { serviceColors } from '../../model/colors';
 import { plural } from '../../model/format';
 

@@ -1,12 +1,13 @@
-import { getIncidents, type History } from '../../api/incidents';
+import { getIncidents } from '../../api/incidents';
 import { useCached } from '../../api/use-cached';
-import { useRange } from '../../app/range';
+import { useRange } from '../../state/range';
 import { Answered } from '../../components/answered';
 import { incidentHref } from '../../components/overview/finding-links';
 import { FindingBadge } from '../../components/overview/finding-verdict';
 import { ReviewTag } from '../../components/overview/review-tag';
 import { Muted } from '../../components/overview/muted';
 import { inEnvironment, timeWords } from '../../model/alerts';
+import type { History } from '../../model/answers';
 import { withNames } from '../../model/findings';
 import { incidentConditions } from '../../model/mutes';
 import { MuteButton } from './mute';

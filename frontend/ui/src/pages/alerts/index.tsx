@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { Rules } from '../../api/alerts';
-import { href, setQuery, useLocation } from '../../app/router';
+import { href, setQuery, useLocation } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { Icon } from '../../components/icon';

@@ -1,11 +1,12 @@
 import { useState } from 'preact/hooks';
 import { getServices } from '../../api/catalog';
 import { getEnvironments } from '../../api/environments';
-import { addMute, endMute, useNotifications, type Conditions, type Mute, type NewMute } from '../../api/notifications';
+import { addMute, endMute, useNotifications } from '../../api/notifications';
 import { useAnswer } from '../../api/use-answer';
-import { announce } from '../../app/announce';
-import { refresh, useRange } from '../../app/range';
+import { announce } from '../../state/announce';
+import { refresh, useRange } from '../../state/range';
 import { Field } from '../../components/field';
+import type { Conditions, Mute, NewMute } from '../../model/answers';
 import { clockTime } from '../../model/figures';
 import { conditionNames, incidentAlert, isOwnMute, meets, scopeWords } from '../../model/mutes';
 import { Dialog } from './dialog';

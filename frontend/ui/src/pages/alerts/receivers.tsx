@@ -1,4 +1,4 @@
-import type { Delivery, Routing } from '../../api/alerts';
+import type { Delivery, Routing } from '../../model/answers';
 import { deliveryWords, noRoute, routingWords } from '../../model/receivers';
 
 /** Says who gets the alerts of a rule, or who has been told of one alert. The user may not be allowed to know. */

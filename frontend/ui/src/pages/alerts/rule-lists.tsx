@@ -1,8 +1,9 @@
-import { getRules, type Rule } from '../../api/alerts';
+import { getRules } from '../../api/alerts';
 import { useCached } from '../../api/use-cached';
-import { useRange } from '../../app/range';
+import { useRange } from '../../state/range';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useVisibleRows } from '../../components/use-visible-rows';
+import type { Rule } from '../../model/answers';
 import { plural } from '../../model/format';
 import { RuleRow } from './row';
 

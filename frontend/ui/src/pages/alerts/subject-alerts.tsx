@@ -1,4 +1,4 @@
-import { currentEnvironment } from '../../app/router';
+import { currentEnvironment } from '../../state/router';
 import { alertHref } from '../../components/alert-link';
 import { Answered } from '../../components/answered';
 import { watches } from '../../model/alerts';

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { saveRule, type StoredAlert, type StoredRule } from '../../api/alerts';
-import { announce } from '../../app/announce';
-import { refresh } from '../../app/range';
+import { announce } from '../../state/announce';
+import { refresh } from '../../state/range';
 import { Field } from '../../components/field';
 import { inputUnits } from '../../model/alerts';
 import { inputText, parseThreshold } from '../alert/draft';

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { getArchive, type Archive, type ArchivedTrace } from '../../api/archive';
 import { useAnswer } from '../../api/use-answer';
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { ArchiveDialog } from '../../components/archive-dialog';
 import { ServiceName } from '../../components/service-name';

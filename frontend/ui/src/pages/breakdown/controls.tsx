@@ -1,5 +1,5 @@
-import { refresh } from '../../app/range';
-import { currentLocation, href, navigate } from '../../app/router';
+import { refresh } from '../../state/range';
+import { currentLocation, href, navigate } from '../../state/router';
 import { Field } from '../../components/field';
 import { Segmented } from '../../components/segmented';
 import { slowestPercent, type View } from './address';

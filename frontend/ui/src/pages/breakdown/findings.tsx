@@ -1,5 +1,5 @@
 import type { Occurrence, Pattern } from '../../api/breakdown';
-import { setQuery } from '../../app/router';
+import { setQuery } from '../../state/router';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { Change, exampleHref, Examples, PathName, type Scene } from './parts';
 import { isTelling, largestChanges, type Path } from './tree';

@@ -1,7 +1,7 @@
 import { useMemo, useRef } from 'preact/hooks';
 import type { SideName } from '../../api/breakdown';
-import { setQuery } from '../../app/router';
-import { serviceColor } from '../../app/service-colors';
+import { setQuery } from '../../state/router';
+import { serviceColor } from '../../components/service-colors';
 import { useSize } from '../../components/use-size';
 import { formatNumber, formatSeconds } from '../../model/figures';
 import { formatChange, operationName, type Scene } from './parts';

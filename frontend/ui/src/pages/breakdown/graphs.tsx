@@ -1,6 +1,6 @@
 import type { SideName } from '../../api/breakdown';
-import { rangeHref } from '../../app/range';
-import { setQuery } from '../../app/router';
+import { rangeHref } from '../../state/range';
+import { setQuery } from '../../state/router';
 import { Count } from '../../components/doors';
 import { Segmented } from '../../components/segmented';
 import type { CountedSpans } from '../../model/counted';

@@ -1,5 +1,5 @@
 import type { Breakdown, Example, SideName } from '../../api/breakdown';
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 import { ServiceName } from '../../components/service-name';
 import { formatSeconds } from '../../model/figures';
 import { sideTitles, type View } from './address';

@@ -1,6 +1,6 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { PathFigures } from '../../api/breakdown';
-import { setQuery } from '../../app/router';
+import { setQuery } from '../../state/router';
 import { useGradual } from '../../components/use-gradual';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { Change, Examples, formatChange, operationName, PathName, type Scene } from './parts';

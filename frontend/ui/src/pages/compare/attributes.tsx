@@ -1,6 +1,6 @@
 import { useMemo } from 'preact/hooks';
 import type { Diff, DiffAttribute } from '../../api/compare';
-import { setQuery, useLocation } from '../../app/router';
+import { setQuery, useLocation } from '../../state/router';
 import { useGradual } from '../../components/use-gradual';
 import { plural } from '../../model/format';
 import { spanHref } from './sides';

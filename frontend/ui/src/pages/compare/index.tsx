@@ -1,9 +1,9 @@
 import { useMemo } from 'preact/hooks';
 import { getDiff, type Diff, type DiffRequest } from '../../api/compare';
 import { useAnswer } from '../../api/use-answer';
-import { useShortcuts } from '../../app/keyboard';
-import { rangeHref } from '../../app/range';
-import { navigate, useLocation } from '../../app/router';
+import { useShortcuts } from '../../state/keyboard';
+import { rangeHref } from '../../state/range';
+import { navigate, useLocation } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { pause, useGradual } from '../../components/use-gradual';
 import { useTitle } from '../../components/use-title';

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Calls, Diff, DiffRow, Side } from '../../api/compare';
-import { setQuery, useLocation } from '../../app/router';
-import { serviceColor } from '../../app/service-colors';
+import { setQuery, useLocation } from '../../state/router';
+import { serviceColor } from '../../components/service-colors';
 import { Segmented } from '../../components/segmented';
 import { useGradual } from '../../components/use-gradual';
 import { formatSeconds } from '../../model/figures';

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { diffQuery, type Diff, type DiffRequest, type Side } from '../../api/compare';
-import { href, navigate } from '../../app/router';
-import { serviceColor } from '../../app/service-colors';
+import { href, navigate } from '../../state/router';
+import { serviceColor } from '../../components/service-colors';
 import { clockTime, formatSeconds } from '../../model/figures';
 import { plural } from '../../model/format';
 import { pastedTrace } from './pasted';

@@ -1,5 +1,5 @@
 import type { Example } from '../../api/statements';
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 import { formatSeconds } from '../../model/figures';
 
 /** Links to spans, each in its trace. */

@@ -1,6 +1,6 @@
 import type { StageName } from '../../api/graph';
 import type { Dependency, Stage } from '../../api/statements';
-import { countedHref } from '../../app/range';
+import { countedHref } from '../../state/range';
 import { Count, subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { ServiceName } from '../../components/service-name';

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import type { NodeKind } from '../../api/graph';
 import type { Dependency, Statement, Timings } from '../../api/statements';
-import { setQuery, useLocation } from '../../app/router';
+import { setQuery, useLocation } from '../../state/router';
 import { CopyButton } from '../../components/copy-button';
 import { Count, ErrorShare, subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';

@@ -1,8 +1,8 @@
 import { createContext, type ComponentChildren } from 'preact';
 import { useContext } from 'preact/hooks';
-import type { ErrorGroup, ErrorGroups } from '../../api/errors';
-import { currentLocation, href, useLocation } from '../../app/router';
+import { currentLocation, href, useLocation } from '../../state/router';
 import { Count } from '../../components/doors';
+import type { ErrorGroup, ErrorGroups } from '../../model/answers';
 import type { CountedSpans } from '../../model/counted';
 import { isEstimate } from '../../model/error-echoes';
 import { codeOf, gap, hasStopped, titleOf, wordsOf } from '../../model/error-groups';

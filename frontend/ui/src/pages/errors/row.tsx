@@ -1,11 +1,12 @@
 import type { ComponentChildren } from 'preact';
-import type { ErrorGroup, ErrorGroups, ErrorShare } from '../../api/errors';
+import type { ErrorShare } from '../../api/errors';
 import type { Deployment } from '../../api/versions';
-import { useEntryState } from '../../app/history-entry';
-import { rangeHref } from '../../app/range';
+import { useEntryState } from '../../state/history-entry';
+import { rangeHref } from '../../state/range';
 import { subjectHref } from '../../components/doors';
 import { ServiceName } from '../../components/service-name';
 import { Sparkline } from '../../components/sparkline';
+import type { ErrorGroup, ErrorGroups } from '../../model/answers';
 import { isFresh, type Echo, type Failure } from '../../model/error-echoes';
 import { causeOf, countedPoints, hasStopped, historyOf, placeOf } from '../../model/error-groups';
 import { clockTime } from '../../model/figures';

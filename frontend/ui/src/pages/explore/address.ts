@@ -4,8 +4,8 @@
 //   diffStart, diffEnd   bounds on the selection's start time, in microseconds
 //   by                   the field to group by
 //   rows, all, live      the list length; whether all attributes are shown; live mode
-import { refresh, usualLookback } from '../../app/range';
-import { currentLocation, href, navigate } from '../../app/router';
+import { refresh, usualLookback } from '../../state/range';
+import { currentLocation, href, navigate } from '../../state/router';
 import type { Columns } from '../../model/heatmap';
 import type { Selection } from '../../model/selection';
 import type { TimeRange } from '../../model/time-range';

@@ -1,4 +1,4 @@
-import { rangeHref } from '../../app/range';
+import { rangeHref } from '../../state/range';
 import { fixedRange } from '../../model/time-range';
 import { spanset } from '../../model/traceql';
 import { narrow } from '../../model/traceql-query';

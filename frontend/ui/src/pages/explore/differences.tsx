@@ -6,7 +6,7 @@ import type { Scene } from './scene';
 import { getDifferences, type Difference, type Differences } from '../../api/span-differences';
 import type { HeatAnswer } from '../../api/span-metrics';
 import { useCached } from '../../api/use-cached';
-import { setQuery } from '../../app/router';
+import { setQuery } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { Estimated } from '../../components/estimated';
 import { IconButton } from '../../components/icon-button';

@@ -3,7 +3,7 @@ import { clearSelection } from './address';
 import { clamp, frame, layOut } from './heat-layout';
 import { HeatPicture } from './heat-picture';
 import type { Deployment } from '../../api/versions';
-import { announce } from '../../app/announce';
+import { announce } from '../../state/announce';
 import { clockTime } from '../../model/figures';
 import { formatDuration, groupDigits, plural } from '../../model/format';
 import { boxBetween, countIn, type Box, type Cell, type Heat } from '../../model/heatmap';

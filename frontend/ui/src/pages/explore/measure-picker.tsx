@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { change } from './address';
 import { FieldChoice } from './field-choice';
 import type { Scene } from './scene';
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 import { writeAddress } from '../../model/search-address';
 import { formOfTraceQL } from '../../model/search-traceql';
 import { failedCondition } from '../../model/traceql';

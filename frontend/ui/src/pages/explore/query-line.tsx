@@ -3,7 +3,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Editor } from './editor/editor';
 import { pieces } from './editor/pieces';
 import { SavedQueries } from './saved';
-import { useShortcuts } from '../../app/keyboard';
+import { useShortcuts } from '../../state/keyboard';
 import { tidy } from '../../model/traceql-query';
 import type { QuerySyntaxError } from '../../model/traceql-tokens';
 

@@ -1,6 +1,6 @@
 import type { View } from './address';
 import type { Counting } from '../../api/totals';
-import type { ShownRange } from '../../app/range';
+import type { ShownRange } from '../../state/range';
 import type { CountedSpans } from '../../model/counted';
 import type { Columns } from '../../model/heatmap';
 import { usersPart } from '../../model/own-service';

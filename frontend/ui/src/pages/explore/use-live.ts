@@ -1,5 +1,5 @@
 import { useEffect } from 'preact/hooks';
-import { refresh } from '../../app/range';
+import { refresh } from '../../state/range';
 
 const pause = 2000;
 

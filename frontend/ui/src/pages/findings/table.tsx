@@ -1,11 +1,11 @@
-import type { Incident } from '../../api/incidents';
-import { severalEnvironments } from '../../app/environments';
-import { useStore } from '../../app/store';
+import { severalEnvironments } from '../../state/environments';
+import { useStore } from '../../state/store';
 import { Lines, Severity } from '../../components/overview/finding-lines';
 import { incidentHref } from '../../components/overview/finding-links';
 import { Muted } from '../../components/overview/muted';
 import { ReviewTag } from '../../components/overview/review-tag';
 import { inEnvironment, lengthWords } from '../../model/alerts';
+import type { Incident } from '../../model/answers';
 import { clockTime } from '../../model/figures';
 import { failedRequests, incidentTone, withNames } from '../../model/findings';
 import { axisOf, clockTicks, endOf } from '../../model/incidents';

@@ -1,7 +1,8 @@
-import { getCustomers, type Incident } from '../../api/incidents';
+import { getCustomers } from '../../api/incidents';
 import { useCached } from '../../api/use-cached';
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 import { Answered } from '../../components/answered';
+import type { Incident } from '../../model/answers';
 import { plural } from '../../model/format';
 import { versionOf } from './difference';
 

@@ -1,10 +1,10 @@
 import { getBreakdown } from '../../api/breakdown';
-import type { Incident } from '../../api/incidents';
 import { useCached } from '../../api/use-cached';
-import { rangeHref } from '../../app/range';
-import { navigate } from '../../app/router';
+import { rangeHref } from '../../state/range';
+import { navigate } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { breakdownParams } from '../../components/overview/finding-links';
+import type { Incident } from '../../model/answers';
 import { fixedRange } from '../../model/time-range';
 import '../../styles/breakdown.css';
 import { readView, requestOf } from '../breakdown/address';

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Episode } from '../../api/alerts';
-import type { Incident } from '../../api/incidents';
+import type { Episode, Incident } from '../../model/answers';
 import { caveatsOf, deploymentsOf, factsOf, momentsOf } from './facts';
 
 const at = (minute: number): number => Date.UTC(2026, 2, 4, 3, minute);

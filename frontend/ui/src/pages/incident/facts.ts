@@ -1,9 +1,8 @@
 // What the page and its Markdown say about an incident.
-import type { Episode } from '../../api/alerts';
-import type { Counts, Finding, Harm } from '../../api/findings';
-import type { Incident } from '../../api/incidents';
+import type { Counts, Harm } from '../../api/findings';
 import type { Deployment } from '../../api/versions';
 import { lengthWords, titleOf } from '../../model/alerts';
+import type { Episode, Finding, Incident } from '../../model/answers';
 import type { CountedSpans } from '../../model/counted';
 import { formatFigure, formatSeconds } from '../../model/figures';
 import { affectedCallers, affectedWords, blamedService, hasBefore, isOfAllServices, wordsOf } from '../../model/findings';

@@ -1,6 +1,6 @@
-import type { Incident } from '../../api/incidents';
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 import type { Link } from '../../components/overview/finding-links';
+import type { Incident } from '../../model/answers';
 import { formatSeconds } from '../../model/figures';
 import { endOf } from '../../model/incidents';
 import { codeBlock, inlineCode } from '../../model/markdown';

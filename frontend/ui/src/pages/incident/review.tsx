@@ -1,7 +1,8 @@
 import { useState } from 'preact/hooks';
-import { setReview, type Incident, type Review } from '../../api/incidents';
-import { announce } from '../../app/announce';
-import { refresh } from '../../app/range';
+import { setReview } from '../../api/incidents';
+import type { Incident, Review } from '../../model/answers';
+import { announce } from '../../state/announce';
+import { refresh } from '../../state/range';
 import { reviewWords } from '../../model/incidents';
 
 const buttons: { status: Review['status']; text: string; title: string }[] = [

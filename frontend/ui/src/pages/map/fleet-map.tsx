@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useMemo, useRef, useState } from 'preact/hooks';
-import { useShortcuts } from '../../app/keyboard';
+import { useShortcuts } from '../../state/keyboard';
 import { IconButton } from '../../components/icon-button';
 import { useGradual } from '../../components/use-gradual';
 import { useSize } from '../../components/use-size';

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import { href, navigate, useLocation } from '../../app/router';
+import { href, navigate, useLocation } from '../../state/router';
 import type { Found } from '../../components/overview/use-health';
 import { pause, useGradual } from '../../components/use-gradual';
 import { plural } from '../../model/format';

@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import { getJSON } from '../../api/http';
 import { useCached } from '../../api/use-cached';
-import { countedHref, rangeHref, type ShownRange } from '../../app/range';
+import { countedHref, rangeHref, type ShownRange } from '../../state/range';
 import { subjectHref } from '../../components/doors';
 import type { Graph, GraphEdge, GraphNode } from '../../model/service-map';
 import { nodeSubject } from '../../model/subject';

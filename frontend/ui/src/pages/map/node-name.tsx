@@ -1,5 +1,5 @@
 import type { NodeKind } from '../../api/graph';
-import { serviceColor } from '../../app/service-colors';
+import { serviceColor } from '../../components/service-colors';
 import { Count, OtherOutcomes } from '../../components/doors';
 import type { CountedSpans } from '../../model/counted';
 import { groupDigits } from '../../model/format';

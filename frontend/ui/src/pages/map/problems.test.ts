@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Finding } from '../../api/findings';
+import type { Finding } from '../../model/answers';
 import { silentServices } from '../../model/health';
 import type { Graph } from '../../model/service-map';
 import { markedGraph } from './problems';

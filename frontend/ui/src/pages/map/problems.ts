@@ -1,4 +1,4 @@
-import type { Finding } from '../../api/findings';
+import type { Finding } from '../../model/answers';
 import { concerns, wordsOf } from '../../model/findings';
 import { isCause, missingFrom, noCalls, problemOf, withEndedSlowdown, worstProblem, type Known } from '../../model/health';
 import type { Graph, GraphEdge, GraphNode } from '../../model/service-map';

@@ -1,6 +1,6 @@
 import type { RefObject } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { currentLocation, setQuery } from '../../app/router';
+import { currentLocation, setQuery } from '../../state/router';
 
 const leastZoom = 0.05;
 const mostZoom = 2;

@@ -1,9 +1,9 @@
 import { useEffect } from 'preact/hooks';
 import { getConversation, getOverview, type Overview } from '../../api/llm';
 import { useCached } from '../../api/use-cached';
-import { hasModels } from '../../app/has-models';
-import { useRange } from '../../app/range';
-import { useLocation } from '../../app/router';
+import { hasModels } from '../../components/has-models';
+import { useRange } from '../../state/range';
+import { useLocation } from '../../state/router';
 import { alertHref } from '../../components/alert-link';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';

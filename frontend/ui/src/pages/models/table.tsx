@@ -1,6 +1,6 @@
 import type { Dimension, Overview, UsageRow } from '../../api/llm';
-import { useShortcuts } from '../../app/keyboard';
-import { currentLocation, href, setQuery, useLocation } from '../../app/router';
+import { useShortcuts } from '../../state/keyboard';
+import { currentLocation, href, setQuery, useLocation } from '../../state/router';
 import { Count } from '../../components/doors';
 import { Segmented } from '../../components/segmented';
 import type { CountedSpans } from '../../model/counted';

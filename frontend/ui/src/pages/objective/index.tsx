@@ -1,6 +1,5 @@
-import type { Rule } from '../../api/alerts';
 import type { Objective } from '../../api/objectives';
-import { href, useLocation } from '../../app/router';
+import { href, useLocation } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { subjectHref } from '../../components/doors';
@@ -10,6 +9,7 @@ import { Muted } from '../../components/overview/muted';
 import { TimeChart } from '../../components/time-chart';
 import { useTitle } from '../../components/use-title';
 import { episodesOf, formatValue, goodPercent, thresholdText } from '../../model/alerts';
+import type { Rule } from '../../model/answers';
 import { groupDigits } from '../../model/format';
 import { useChart, ValuesChart } from '../alerts/chart';
 import { MuteButton } from '../alerts/mute';

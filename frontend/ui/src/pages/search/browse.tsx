@@ -1,15 +1,15 @@
 import { useRef } from 'preact/hooks';
 import type { Answer } from '../../api/http';
-import type { FrequentValues } from '../../api/summaries';
 import { useCached } from '../../api/use-cached';
-import { useShortcuts } from '../../app/keyboard';
-import { setQuery, useLocation } from '../../app/router';
+import { useShortcuts } from '../../state/keyboard';
+import { setQuery, useLocation } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { Estimated } from '../../components/estimated';
 import { Icon } from '../../components/icon';
 import { removable, withoutCommonStart } from '../../model/browse';
 import { clockRange } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
+import type { FrequentValues } from '../../model/summaries';
 import { conditionWords, shortField } from '../../model/traceql-query';
 
 /** Further attributes are shown only on request. */

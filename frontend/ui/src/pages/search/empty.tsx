@@ -1,6 +1,6 @@
 import { useRef } from 'preact/hooks';
 import { useAnswer } from '../../api/use-answer';
-import { namespaces } from '../../app/login';
+import { namespaces } from '../../state/login';
 import { Message } from '../../components/message';
 import { getSenders } from '../../components/no-spans';
 import { lookbackWords, parseLookback } from '../../model/durations';

@@ -1,4 +1,4 @@
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 import { groupDigits } from '../../model/format';
 import { writeAddress } from '../../model/search-address';
 import { emptyForm, rangeWords, timeOf, type SearchForm } from '../../model/search-form';

@@ -1,5 +1,5 @@
-import { rangeHref } from '../../app/range';
-import { href } from '../../app/router';
+import { rangeHref } from '../../state/range';
+import { href } from '../../state/router';
 import { alertHref, AlertLink } from '../../components/alert-link';
 import { Segmented } from '../../components/segmented';
 import { formatTime, groupDigits, plural } from '../../model/format';

@@ -1,7 +1,6 @@
 import { useMemo, useState } from 'preact/hooks';
-import { refresh, useRange } from '../../app/range';
-import type { PageProps } from '../../app/routes';
-import { href, navigate, setQuery, useLocation } from '../../app/router';
+import { refresh, useRange } from '../../state/range';
+import { href, navigate, setQuery, useLocation, type PageProps } from '../../state/router';
 import { useTitle } from '../../components/use-title';
 import { readAddress, writeAddress, type SearchAddress } from '../../model/search-address';
 import { formWords, type SearchForm } from '../../model/search-form';

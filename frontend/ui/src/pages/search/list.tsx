@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { TraceSummary } from '../../api/summaries';
-import { useShortcuts } from '../../app/keyboard';
+import { useShortcuts } from '../../state/keyboard';
 import { useGradual } from '../../components/use-gradual';
+import type { TraceSummary } from '../../model/summaries';
 import { TraceRow } from './row';
 import { useNow } from './use-now';
 

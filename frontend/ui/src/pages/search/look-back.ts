@@ -1,7 +1,8 @@
 import { APIError, type Answer } from '../../api/http';
-import { getPasted, type ListQuery, type Pasted } from '../../api/summaries';
+import { getPasted } from '../../api/summaries';
 import { parseLookback } from '../../model/durations';
 import type { SearchForm } from '../../model/search-form';
+import type { ListQuery, Pasted } from '../../model/summaries';
 
 /** The successively longer ranges in which to look for pasted text. Tickets are often older than an hour. */
 const steps = ['24h', '7d', '30d'];

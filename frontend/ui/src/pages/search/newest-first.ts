@@ -1,5 +1,5 @@
 import type { Answer } from '../../api/http';
-import type { Listing, ListQuery } from '../../api/summaries';
+import type { ListQuery, Listing } from '../../model/summaries';
 
 // The benchmark has the same figures, in integration/bench/scale/previews.go.
 

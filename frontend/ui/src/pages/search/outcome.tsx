@@ -1,7 +1,7 @@
-import type { TraceSummary } from '../../api/summaries';
 import { Icon } from '../../components/icon';
 import { plural } from '../../model/format';
 import { otherOutcome, outcomeWords } from '../../model/outcomes';
+import type { TraceSummary } from '../../model/summaries';
 
 /** Says whether the request has failed, or only some of its spans. */
 export function Outcome({ of: { outcome, errors, rootService } }: { of: TraceSummary }) {

@@ -1,11 +1,11 @@
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { getFrequentValues } from '../../api/summaries';
-import { announce } from '../../app/announce';
-import { useShortcuts } from '../../app/keyboard';
-import { refresh } from '../../app/range';
-import { navigate } from '../../app/router';
-import { useStore } from '../../app/store';
-import { hidesOwnService } from '../../app/tenant';
+import { announce } from '../../state/announce';
+import { useShortcuts } from '../../state/keyboard';
+import { refresh } from '../../state/range';
+import { navigate } from '../../state/router';
+import { useStore } from '../../state/store';
+import { hidesOwnService } from '../../components/tenant';
 import { Banner, IncompleteBanner } from '../../components/banner';
 import { Message } from '../../components/message';
 import { NoSpansYet } from '../../components/no-spans';

@@ -1,8 +1,8 @@
-import type { Match, TraceSummary } from '../../api/summaries';
-import { colorsInTrace } from '../../app/service-colors';
+import { colorsInTrace } from '../../components/service-colors';
 import { Icon } from '../../components/icon';
 import { formatAgo, formatDuration, formatTime, groupDigits, plural } from '../../model/format';
 import { matchToShow, servicesOf } from '../../model/results';
+import type { Match, TraceSummary } from '../../model/summaries';
 import { Outcome } from './outcome';
 import { traceHref } from './trace-href';
 

@@ -1,7 +1,7 @@
-import type { TraceSummary } from '../../api/summaries';
 import type { Area } from '../../model/results';
 import { durationAxis, radius, timeAxis } from '../../model/scale';
 import type { Scale } from '../../model/search-address';
+import type { TraceSummary } from '../../model/summaries';
 
 /** The plot's height and its margins for labels and edge points, in pixels. */
 export const plot = { height: 168, left: 64, right: 14, top: 10, bottom: 22 };

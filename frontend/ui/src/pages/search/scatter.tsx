@@ -1,13 +1,13 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
-import type { TraceSummary } from '../../api/summaries';
 import { deployedWords, useDeployments, type Deployment } from '../../api/versions';
-import { useRange } from '../../app/range';
-import { navigate } from '../../app/router';
+import { useRange } from '../../state/range';
+import { navigate } from '../../state/router';
 import { Segmented } from '../../components/segmented';
 import { useSize } from '../../components/use-size';
 import { formatDuration, formatTime, plural } from '../../model/format';
 import { inArea, titleOf, type Area } from '../../model/results';
 import type { Scale } from '../../model/search-address';
+import type { TraceSummary } from '../../model/summaries';
 import { layOut, nearest, pathOf, plot, type Layout, type Place } from './scatter-layout';
 import { traceHref } from './trace-href';
 

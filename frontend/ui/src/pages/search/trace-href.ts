@@ -1,6 +1,6 @@
-import type { TraceSummary } from '../../api/summaries';
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 import { matchToShow } from '../../model/results';
+import type { TraceSummary } from '../../model/summaries';
 
 /** Returns the URL that opens a listed trace, at the spans that the search URL names, at the origin of its failure, or
  * else at the matching span. */

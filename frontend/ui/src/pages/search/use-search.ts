@@ -1,16 +1,17 @@
 import { useRef, useState } from 'preact/hooks';
 import type { Answer, APIError } from '../../api/http';
 import { useOutdated } from '../../api/outdated';
-import { getPasted, getSummaries, type Listing, type Pasted, type Sort, type TraceSummary } from '../../api/summaries';
+import { getPasted, getSummaries } from '../../api/summaries';
 import { getSummariesByID } from '../../api/summaries-by-id';
-import { currentEnvironment, currentLocation } from '../../app/router';
-import { useStore } from '../../app/store';
-import { hidesOwnService } from '../../app/tenant';
+import { currentEnvironment, currentLocation } from '../../state/router';
+import { useStore } from '../../state/store';
+import { hidesOwnService } from '../../components/tenant';
 import { otherSpans } from '../../model/own-service';
 import { useAnswer } from '../../api/use-answer';
 import { writeAddress, type SearchAddress } from '../../model/search-address';
 import { checkForm, type SearchForm } from '../../model/search-form';
 import { searchTraceQL } from '../../model/search-traceql';
+import type { Listing, Pasted, Sort, TraceSummary } from '../../model/summaries';
 import { lookBack, type Covered, type LookedBack } from './look-back';
 import { newestFirst } from './newest-first';
 

@@ -1,10 +1,10 @@
 // An incident names the services that it affects, but not their operations. The traces show those.
 import { useMemo } from 'preact/hooks';
-import type { Finding } from '../../api/findings';
 import type { Overview } from '../../api/services';
 import { getTotals, labelText } from '../../api/span-metrics';
 import { useCached } from '../../api/use-cached';
-import type { ShownRange } from '../../app/range';
+import type { Finding } from '../../model/answers';
+import type { ShownRange } from '../../state/range';
 import { concerns, wordsOf } from '../../model/findings';
 import type { Known } from '../../model/health';
 import type { ServiceID } from '../../model/services';

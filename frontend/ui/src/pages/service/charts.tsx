@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import type { Lines, Overview } from '../../api/services';
 import type { Deployment } from '../../api/versions';
-import { countedHref } from '../../app/range';
+import { countedHref } from '../../state/range';
 import { alertHref } from '../../components/alert-link';
 import { Count, ErrorShare, OtherOutcomes, subjectHref } from '../../components/doors';
 import { TimeChart, type ChartLine } from '../../components/time-chart';

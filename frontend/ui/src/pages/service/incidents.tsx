@@ -1,10 +1,10 @@
-import type { Finding } from '../../api/findings';
 import { getMatches } from '../../api/span-matches';
 import { useCached } from '../../api/use-cached';
 import type { Deployment } from '../../api/versions';
-import type { ShownRange } from '../../app/range';
+import type { ShownRange } from '../../state/range';
 import { Findings, IncidentLink } from '../../components/overview/findings';
 import type { Found } from '../../components/overview/use-health';
+import type { Finding } from '../../model/answers';
 import { blames, concerns, wordsOf } from '../../model/findings';
 import type { Row } from '../../model/service-map';
 import type { ServiceSubject } from '../../model/subject';

@@ -1,7 +1,7 @@
 import { getNotices, type Notice } from '../../api/instrumentation';
 import { useCached } from '../../api/use-cached';
-import type { ShownRange } from '../../app/range';
-import { href } from '../../app/router';
+import type { ShownRange } from '../../state/range';
+import { href } from '../../state/router';
 import { clockRange } from '../../model/figures';
 import { groupDigits } from '../../model/format';
 import type { ServiceID } from '../../model/services';

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { getGraph } from '../../api/graph';
 import { useCached } from '../../api/use-cached';
-import { rangeHref, type ShownRange } from '../../app/range';
+import { rangeHref, type ShownRange } from '../../state/range';
 import { Answered } from '../../components/answered';
 import { Count, ErrorShare, OtherOutcomes, subjectHref } from '../../components/doors';
 import { Ended, ProblemTag } from '../../components/overview/rows-table';

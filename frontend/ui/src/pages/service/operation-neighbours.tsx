@@ -5,7 +5,7 @@ import type { Overview } from '../../api/services';
 import { getTotals, labelText, lacksOf, type Metrics } from '../../api/span-metrics';
 import { weighted } from '../../api/totals';
 import { useCached } from '../../api/use-cached';
-import type { ShownRange } from '../../app/range';
+import type { ShownRange } from '../../state/range';
 import { Answered } from '../../components/answered';
 import { Count, ErrorShare, subjectHref } from '../../components/doors';
 import { ServiceName } from '../../components/service-name';

@@ -1,8 +1,8 @@
 import { useMemo } from 'preact/hooks';
 import type { Overview } from '../../api/services';
 import type { Deployment } from '../../api/versions';
-import type { ShownRange } from '../../app/range';
-import { setQuery, useLocation } from '../../app/router';
+import type { ShownRange } from '../../state/range';
+import { setQuery, useLocation } from '../../state/router';
 import { subjectHref } from '../../components/doors';
 import { RowsTable } from '../../components/overview/rows-table';
 import { withProblems, type Known } from '../../model/health';

@@ -1,8 +1,8 @@
 import { truncationNote } from '../../api/lacks';
 import { getSlowest } from '../../api/slowest';
 import { useCached } from '../../api/use-cached';
-import type { ShownRange } from '../../app/range';
-import { href } from '../../app/router';
+import type { ShownRange } from '../../state/range';
+import { href } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { subjectHref } from '../../components/doors';
 import { clockTime } from '../../model/figures';

@@ -1,6 +1,6 @@
 import { useCached } from '../../api/use-cached';
 import { getVersions, type Version, type Versions } from '../../api/versions';
-import { countedHref, type ShownRange } from '../../app/range';
+import { countedHref, type ShownRange } from '../../state/range';
 import { Answered } from '../../components/answered';
 import { Count, ErrorShare, OtherOutcomes } from '../../components/doors';
 import { Estimated } from '../../components/estimated';

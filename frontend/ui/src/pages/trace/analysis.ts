@@ -1,9 +1,9 @@
 import { criticalPath, type CriticalPath } from '../../model/critical-path';
+import type { OTLPTraces } from '../../model/otlp';
 import { findRepeats, type Repeats } from '../../model/repeats';
 import { selfTimes } from '../../model/self-time';
 import { buildTrace, type Trace } from '../../model/trace';
 import { findWarnings, type Warnings } from '../../model/warnings';
-import type { OTLPTraces } from '../../api/otlp';
 
 /** A trace with the values that are computed from it once. */
 export interface Analysis {

@@ -1,8 +1,8 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import { getTraceTranscript, type Transcript } from '../../api/llm';
 import { useAnswer, type Loaded } from '../../api/use-answer';
-import { hasModels } from '../../app/has-models';
-import { rangeHref } from '../../app/range';
+import { hasModels } from '../../components/has-models';
+import { rangeHref } from '../../state/range';
 import { Answered } from '../../components/answered';
 import { tokenWords } from '../../model/llm';
 import { fixedRange } from '../../model/time-range';

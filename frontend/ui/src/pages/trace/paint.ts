@@ -1,4 +1,4 @@
-import { serviceSlot } from '../../app/service-colors';
+import { serviceSlot } from '../../components/service-colors';
 import type { Trace } from '../../model/trace';
 
 /** Resolves a theme colour for a canvas, which cannot use CSS variables. */

@@ -1,6 +1,6 @@
 import type { RelatedTrace } from '../../api/links';
-import type { OTLPTraces } from '../../api/otlp';
-import { href } from '../../app/router';
+import type { OTLPTraces } from '../../model/otlp';
+import { href } from '../../state/router';
 
 /** A trace, and where it is from. */
 export interface Source {

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Transcript } from '../../api/llm';
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 import { CopyButton } from '../../components/copy-button';
 import { Icon } from '../../components/icon';
 import { ServiceName } from '../../components/service-name';

@@ -1,9 +1,9 @@
 import { useCallback, useEffect, useMemo, useRef } from 'preact/hooks';
 import { getLinkPatterns } from '../../api/links';
 import { useCached } from '../../api/use-cached';
-import { useShortcuts } from '../../app/keyboard';
-import { setQuery, useLocation } from '../../app/router';
-import { useTraceColors } from '../../app/service-colors';
+import { useShortcuts } from '../../state/keyboard';
+import { setQuery, useLocation } from '../../state/router';
+import { useTraceColors } from '../../components/service-colors';
 import { Splitter } from '../../components/splitter';
 import { Tabs, type Tab } from '../../components/tabs';
 import { useRemembered } from '../../components/use-remembered';

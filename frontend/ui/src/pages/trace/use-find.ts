@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { announce } from '../../app/announce';
+import { announce } from '../../state/announce';
 import { Finder, parseQuery } from '../../model/find';
 import { plural } from '../../model/format';
 import type { Trace } from '../../model/trace';

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { currentLocation, setQuery, useLocation } from '../../app/router';
+import { currentLocation, setQuery, useLocation } from '../../state/router';
 import type { Trace } from '../../model/trace';
 import { readShown, writeShown, type Show, type Shown } from './address';
 

@@ -1,4 +1,4 @@
-import { createStore } from '../../app/store';
+import { createStore } from '../../state/store';
 import type { Read } from '../../model/files';
 
 /** The most recently read files. They exist only in this tab, until it is reloaded. */

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { href } from '../../app/router';
+import { href } from '../../state/router';
 import { ServiceName } from '../../components/service-name';
 import type { FileTrace } from '../../model/files';
 import { formatDuration, formatTime, groupDigits, plural } from '../../model/format';

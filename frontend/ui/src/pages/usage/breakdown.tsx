@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks';
 import type { Points, SizeRow, UsageDimension, UsageReport } from '../../api/usage';
-import { useShortcuts } from '../../app/keyboard';
-import { currentLocation, href, setQuery, useLocation } from '../../app/router';
-import { serviceColor } from '../../app/service-colors';
+import { useShortcuts } from '../../state/keyboard';
+import { currentLocation, href, setQuery, useLocation } from '../../state/router';
+import { serviceColor } from '../../components/service-colors';
 import { Segmented } from '../../components/segmented';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { formatSize } from '../../model/bytes';

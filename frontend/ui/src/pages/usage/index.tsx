@@ -1,7 +1,7 @@
 import { getUsage, type UsageReport } from '../../api/usage';
 import { useCached } from '../../api/use-cached';
-import { useChosenRange, useRange } from '../../app/range';
-import { href, useLocation } from '../../app/router';
+import { useChosenRange, useRange } from '../../state/range';
+import { href, useLocation } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { useTitle } from '../../components/use-title';
 import { formatSize } from '../../model/bytes';

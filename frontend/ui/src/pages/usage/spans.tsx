@@ -1,6 +1,6 @@
 import type { SizeRow, UsageDimension, UsageReport } from '../../api/usage';
-import { useChosenRange } from '../../app/range';
-import { useLocation } from '../../app/router';
+import { useChosenRange } from '../../state/range';
+import { useLocation } from '../../state/router';
 import { Count } from '../../components/doors';
 import { formatEstimate, groupDigits } from '../../model/format';
 import { fixedRange } from '../../model/time-range';

@@ -1,7 +1,7 @@
 // Stores the user's query history and saved queries in the browser.
-import { account, chosenTenant } from '../../../app/login';
-import { apiURL } from '../../../app/router';
-import { createStore, type Store } from '../../../app/store';
+import { account, chosenTenant } from '../../../state/login';
+import { apiURL } from '../../../state/router';
+import { createStore, type Store } from '../../../state/store';
 import { seal, unseal } from './vault';
 
 export interface KeptQuery {

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { APIError } from '../../../api/http';
 import { deleteTeamQuery, getTeamQueries, saveTeamQuery, type TeamQueries } from '../../../api/saved-queries';
 import { useAnswer } from '../../../api/use-answer';
-import { useStore } from '../../../app/store';
+import { useStore } from '../../../state/store';
 import { history, maxOwn, maxQueryLength, own, type KeptQuery } from './history';
 import { QueryList } from './list';
 

@@ -1,12 +1,12 @@
 import { createContext } from 'preact';
 import { useContext, useMemo, useState } from 'preact/hooks';
-import type { OTLPKeyValue, OTLPValue } from '../../../api/otlp';
-import { useRange } from '../../../app/range';
-import { href } from '../../../app/router';
+import { useRange } from '../../../state/range';
+import { href } from '../../../state/router';
 import { CopyButton } from '../../../components/copy-button';
 import { Icon } from '../../../components/icon';
 import { layOut } from '../../../model/layout';
 import type { PatternLink } from '../../../model/link-patterns';
+import type { OTLPKeyValue, OTLPValue } from '../../../model/otlp';
 import { sortedByKey, textOf } from '../../../model/values';
 import { OutsideLinks } from '../outside-links';
 import { exploreQuery, type Scope } from './explore-link';

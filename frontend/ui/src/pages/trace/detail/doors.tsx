@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { getNamesOfSpan } from '../../../api/spans';
 import { useAnswer } from '../../../api/use-answer';
-import { useRange } from '../../../app/range';
+import { useRange } from '../../../state/range';
 import { subjectHref } from '../../../components/doors';
 import { serviceSubject, type Subject, type Tab } from '../../../model/subject';
 import { rangeWith } from './explore-link';

@@ -1,5 +1,5 @@
-import type { OTLPEvent } from '../../../api/otlp';
 import { formatDuration, formatTimeExact, plural } from '../../../model/format';
+import type { OTLPEvent } from '../../../model/otlp';
 import { Attributes } from './attributes';
 
 /** What happened during the span, with times since its start. */

@@ -1,4 +1,4 @@
-import type { OTLPKeyValue, OTLPValue } from '../../../api/otlp';
+import type { OTLPKeyValue, OTLPValue } from '../../../model/otlp';
 import { fixedRange, rangeQuery, type TimeRange } from '../../../model/time-range';
 import { attribute, quote, spanset } from '../../../model/traceql';
 import { textOf, typeOf } from '../../../model/values';

@@ -1,4 +1,4 @@
-import type { OTLPKeyValue } from '../../../api/otlp';
+import type { OTLPKeyValue } from '../../../model/otlp';
 import { textOf } from '../../../model/values';
 
 /** Reports whether a text contains every word of the filter, ignoring case. */

@@ -1,5 +1,5 @@
-import type { OTLPLink } from '../../../api/otlp';
 import { Icon } from '../../../components/icon';
+import type { OTLPLink } from '../../../model/otlp';
 import { nameOf, serviceOf, type Trace } from '../../../model/trace';
 import { traceHref, type Source } from '../source';
 import { Attributes } from './attributes';

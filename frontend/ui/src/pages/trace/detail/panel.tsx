@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { ending, type OTLPKeyValue } from '../../../api/otlp';
-import { href } from '../../../app/router';
+import { ending, type OTLPKeyValue } from '../../../model/otlp';
+import { href } from '../../../state/router';
 import { CopyButton } from '../../../components/copy-button';
 import { Icon } from '../../../components/icon';
 import { IconButton } from '../../../components/icon-button';
@@ -12,7 +12,7 @@ import { formatDuration, formatExact, formatShare, formatTimeExact, groupDigits,
 import { otherOutcome, outcomeWords } from '../../../model/outcomes';
 import { failureOf, isRecord, recordsOfSpan, searchedText } from '../../../model/records';
 import { durationOf, kindOf, nameOf, serviceOf } from '../../../model/trace';
-import { namespaces } from '../../../app/login';
+import { namespaces } from '../../../state/login';
 import { isHidden, namespaceWords } from '../../../model/hidden';
 import type { Analysis } from '../analysis';
 import { shiftWords } from '../clock-note';

@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks';
-import type { OTLPValue } from '../../../api/otlp';
 import { byteLength, hexOf, textOf, typeOf } from '../../../model/values';
 import { groupDigits } from '../../../model/format';
 import { formatSize } from '../../../model/bytes';
+import type { OTLPValue } from '../../../model/otlp';
 
 /** Longer text is initially truncated. */
 const shortText = 600;

@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { announce } from '../../../app/announce';
-import { useShortcuts } from '../../../app/keyboard';
-import { useTheme } from '../../../app/theme';
+import { announce } from '../../../state/announce';
+import { useShortcuts } from '../../../state/keyboard';
+import { useTheme } from '../../../state/theme';
 import { useSize } from '../../../components/use-size';
 import { allNodes, buildFlame, type FlameNode } from '../../../model/flame';
 import { formatDuration, plural } from '../../../model/format';

@@ -1,4 +1,4 @@
-import { serviceSlot } from '../../../app/service-colors';
+import { serviceSlot } from '../../../components/service-colors';
 import { serviceColors } from '../../../model/colors';
 import type { FlameNode } from '../../../model/flame';
 import { formatDuration } from '../../../model/format';

@@ -1,5 +1,5 @@
 import { useEffect, useRef } from 'preact/hooks';
-import { useTheme } from '../../../app/theme';
+import { useTheme } from '../../../state/theme';
 import { useSize } from '../../../components/use-size';
 import { formatDuration } from '../../../model/format';
 import type { Trace } from '../../../model/trace';

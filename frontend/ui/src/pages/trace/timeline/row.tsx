@@ -1,9 +1,9 @@
-import { ending } from '../../../api/otlp';
+import { ending } from '../../../model/otlp';
 import { otherOutcome, outcomeWords } from '../../../model/outcomes';
 import { formatDuration, groupDigits } from '../../../model/format';
 import type { Group } from '../../../model/repeats';
 import { nameOf, serviceOf } from '../../../model/trace';
-import { serviceColor } from '../../../app/service-colors';
+import { serviceColor } from '../../../components/service-colors';
 import { hasWarning } from '../../../model/warnings';
 import type { Analysis } from '../analysis';
 import { barOf } from './bar';

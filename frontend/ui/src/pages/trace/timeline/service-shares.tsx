@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import { serviceColor } from '../../../app/service-colors';
+import { serviceColor } from '../../../components/service-colors';
 import { pairQuery } from '../../../model/find';
 import { formatShare, plural } from '../../../model/format';
 import { serviceShares, type Analysis } from '../analysis';

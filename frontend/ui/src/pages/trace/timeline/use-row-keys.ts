@@ -1,5 +1,5 @@
 import type { RefObject } from 'preact';
-import { useShortcuts } from '../../../app/keyboard';
+import { useShortcuts } from '../../../state/keyboard';
 import { rowOf } from '../../../model/rows';
 import type { Analysis } from '../analysis';
 import { rowHeight } from './row';

@@ -32,6 +32,7 @@ export function useRange(): ShownRange {
   const { query } = useLocation();
   const at = useStore(now);
   const r = readRange(query, at, useStore(usualLookback));
+  // biome-ignore lint/correctness/useExhaustiveDependencies: r is a new object each time, so its fields stand for it.
   return useMemo(() => ({ ...r, name: r.lookback || `${r.from}-${r.to}`, version: String(at) }), [r.from, r.to, r.lookback, at]);
 }
 

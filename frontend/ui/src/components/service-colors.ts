@@ -2,9 +2,9 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { getServices } from '../api/catalog';
 import { assignSlots, serviceColors, slotOfName, slotsInTrace } from '../model/colors';
 import { ownService } from '../model/own-service';
-import { useRange } from './range';
-import { currentLocation } from './router';
-import { createStore, useStore } from './store';
+import { useRange } from '../state/range';
+import { currentLocation } from '../state/router';
+import { createStore, useStore } from '../state/store';
 
 const slots = createStore<ReadonlyMap<string, number>>(new Map());
 
@@ -39,6 +39,7 @@ export function useServiceColors(wanted: boolean): boolean {
   const { version } = useRange();
   const [known, setKnown] = useState(false);
   const hasFree = useStore(slots).size < serviceColors;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: hasFree only spares a request, and is no reason for one.
   useEffect(() => {
     if (!wanted || !hasFree) return;
     setTimeout(() => setKnown(true), patience);

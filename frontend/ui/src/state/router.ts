@@ -4,6 +4,11 @@ import { createStore, useStore } from './store';
 import { environmentParam } from '../model/environments';
 import { countedParam, rangeNames } from '../model/time-range';
 
+/** A page's props: the path parameters that its pattern names. */
+export interface PageProps {
+  params: Record<string, string>;
+}
+
 // The app's base URL, from the <base> element that the server writes: "/", a prefix or a tenant's path. Links
 // inside the app are relative to it.
 const base = new URL('.', document.baseURI);

@@ -28,6 +28,7 @@ export function createStore<T>(value: T): Store<T> {
 export function useStore<T>(store: Store<T>): T {
   const [, render] = useState({});
   const shown = store.get();
+  // biome-ignore lint/correctness/useExhaustiveDependencies: shown matters only until the subscription begins.
   useEffect(() => {
     const stop = store.subscribe(() => render({}));
     // The value may have changed between rendering and this effect.

@@ -4,9 +4,9 @@ import { getEnvironments, type Environments } from '../api/environments';
 import { useAnswer } from '../api/use-answer';
 import { noEnvironment } from '../model/environments';
 import { readRange, suitedLookback } from '../model/time-range';
-import { severalEnvironments } from './environments';
-import { useChosenRange, useRange, usualLookback } from './range';
-import { createStore } from './store';
+import { severalEnvironments } from '../state/environments';
+import { useChosenRange, useRange, usualLookback } from '../state/range';
+import { createStore } from '../state/store';
 
 /** True if the time range has spans of Clew itself. */
 export const hidesOwnService = createStore(false);

@@ -1,8 +1,8 @@
 import { useEffect } from 'preact/hooks';
 import { modelsExist } from '../api/llm';
-import { useRange } from './range';
-import { useEnvironment, useLocation } from './router';
-import { createStore, useStore } from './store';
+import { useRange } from '../state/range';
+import { useEnvironment, useLocation } from '../state/router';
+import { createStore, useStore } from '../state/store';
 
 /** True once the tenant is known to have spans of language models. */
 export const hasModels = createStore(false);
