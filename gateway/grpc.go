@@ -3,7 +3,6 @@ package gateway
 import (
 	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"time"
 
@@ -38,7 +37,8 @@ func (g *Gateway) AuthorizeExport(ctx context.Context) (context.Context, error) 
 }
 
 // AuthorizeRelayedExport authorizes a gRPC push to a distributor in another process. It implements
-// relay.Options.Authorize.
+// relay.Options.Authorize. None of the client's metadata is forwarded: distributors need none, and gRPC refuses to
+// send some values that it accepts, such as those outside ASCII.
 func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, method string, md metadata.MD) (metadata.MD, error) {
 	if method != exportMethod && method != exportLogsMethod {
 		return nil, status.Errorf(codes.Unimplemented, "this port only accepts spans and their log records: %s, %s", exportMethod, exportLogsMethod)
@@ -47,15 +47,13 @@ func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, method string, md 
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(md, func(name string, _ []string) bool {
-		return name == "authorization" || name == "cookie" || name == "x-forwarded-access-token" || name == jaegerTokenKey || isIdentityHeader(name)
-	})
 	h := http.Header{}
 	setIdentityHeaders(h, p)
+	identity := metadata.MD{}
 	for name, v := range h {
-		md.Set(name, v[0])
+		identity.Set(name, v...)
 	}
-	return md, nil
+	return identity, nil
 }
 
 // authorizePush decides on a push by its metadata and the client's certificates. Errors have a status.

@@ -24,8 +24,8 @@ func TestAuthorizeRelayedExport(t *testing.T) {
 		return got, err
 	}
 	got, err := push(exportMethod, "x-scope-orgid", "a", "authorization", "Bearer ann", "cookie", "c", "x-forwarded-access-token", "t", "clew-namespaces", "z",
-		"x-tenant", "b", "user-agent", "exporter", "many", "1", "many", "2")
-	want := []string{"clew-several-tenants=true", "many=1", "many=2", "user-agent=exporter", "x-scope-orgid=id-a"}
+		"x-tenant", "b", "cf-ipcity", "São Paulo")
+	want := []string{"clew-several-tenants=true", "x-scope-orgid=id-a"}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("the distributor gets %q, %v, want %q", got, err, want)
 	}

@@ -161,15 +161,24 @@ func TestBudget(t *testing.T) {
 	}
 }
 
+// TestBudgetOfUnauthorizedCalls fills the budget with the calls of a tenant whose decisions do not come.
 func TestBudgetOfUnauthorizedCalls(t *testing.T) {
-	r, at := start(t, Options{Authorize: func(ctx context.Context, _ string, _ metadata.MD) (metadata.MD, error) {
-		<-ctx.Done()
-		return nil, ctx.Err()
-	}}, func(r *relay) { r.budget.limit = 2 * streamWindow })
+	o := through(t, accept)
+	o.Authorize = func(ctx context.Context, method string, md metadata.MD) (metadata.MD, error) {
+		if first(md, tenant.MetadataKey) == "slow" {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		return decide(ctx, method, md)
+	}
+	r, at := start(t, o, func(r *relay) { r.budget.limit = 2 * streamWindow })
 	c := dial(t, at)
-	go func() { _ = push(t.Context(), c, "a", 1) }()
+	go func() { _ = push(t.Context(), c, "slow", 1) }()
 	testwait.Until(t, "a call waits", func() bool { return r.budget.held() > 0 })
-	wantRetry(t, "another call", push(t.Context(), c, "a", 1))
+	wantRetry(t, "another call", push(t.Context(), c, "slow", 1))
+	if err := push(t.Context(), c, "quick", 1); err != nil {
+		t.Errorf("another tenant: %v", err)
+	}
 }
 
 // Only a call of one whole message reaches the server.

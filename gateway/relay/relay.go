@@ -42,12 +42,15 @@ const (
 	maxIdle          = 5 * time.Minute
 )
 
+// decisionGrace is longer than a decision from a cache takes.
+const decisionGrace = 5 * time.Millisecond
+
 // Options configure a relay.
 type Options struct {
 	// Dial connects to a server behind the relay, with TLS if that needs it.
 	Dial func(context.Context) (net.Conn, error)
-	// Authorize returns the metadata to forward a call with, which names the tenant. It may change md. If it returns
-	// an error, the client receives the error's gRPC status and the server never sees the call.
+	// Authorize returns the metadata to forward a call with, which names the tenant. If it returns an error, the client
+	// receives the error's gRPC status and the server never sees the call. It must return when ctx ends.
 	Authorize func(ctx context.Context, method string, md metadata.MD) (metadata.MD, error)
 	// TLS is for clients; nil: without TLS.
 	TLS *tls.Config
@@ -115,26 +118,40 @@ func (r *relay) handle(_ any, client grpc.ServerStream) error {
 	return r.forward(client, method, md, req)
 }
 
-// authorize calls Authorize, with memory reserved for what the client may send meanwhile.
+// authorize calls Authorize. A decision that takes longer than decisionGrace needs memory for what the client may send
+// meanwhile, and is cancelled if there is none. Quick ones need none, so that one tenant's slow issuer or hook does not
+// stop the other tenants.
 func (r *relay) authorize(ctx context.Context, method string) (metadata.MD, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	memory := r.budget.reservation(noTenant)
-	defer memory.release()
-	if err := memory.grow(streamWindow); err != nil {
-		return nil, err
-	}
+	reserved := make(chan error, 1)
+	slow := time.AfterFunc(decisionGrace, func() {
+		err := memory.grow(streamWindow)
+		if err != nil {
+			cancel()
+		}
+		reserved <- err
+	})
 	md, _ := metadata.FromIncomingContext(ctx)
-	return r.Authorize(ctx, method, md)
+	md, err := r.Authorize(ctx, method, md)
+	if slow.Stop() {
+		return md, err
+	}
+	full := <-reserved
+	memory.release()
+	if err != nil && full != nil {
+		return nil, full
+	}
+	return md, err
 }
 
 // forward sends a request to the server, and gives the client its headers, response, trailers and status.
 func (r *relay) forward(client grpc.ServerStream, method string, md metadata.MD, req *request) error {
 	ctx := client.Context()
-	server, err := upstreamOf(ctx).conn(req.encoding, md)
+	server, err := upstreamOf(ctx).conn(ctx, req.encoding)
 	if err != nil {
 		return err
-	}
-	for _, own := range []string{":authority", "user-agent", "grpc-accept-encoding"} { // the connection sends these
-		delete(md, own)
 	}
 	var response message
 	var header, trailer metadata.MD

@@ -68,10 +68,7 @@ func decide(_ context.Context, _ string, md metadata.MD) (metadata.MD, error) {
 	if secret := first(md, "secret"); secret != "good" && secret != "slow" {
 		return nil, status.Error(codes.PermissionDenied, "100 % no")
 	}
-	md.Delete("secret")
-	md.Set("who", "ann")
-	md.Set(tenant.MetadataKey, cmp.Or(first(md, tenant.MetadataKey), "a"))
-	return md, nil
+	return metadata.Pairs("who", "ann", tenant.MetadataKey, cmp.Or(first(md, tenant.MetadataKey), "a")), nil
 }
 
 // start starts a relay, after adjust has changed it.

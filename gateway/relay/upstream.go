@@ -33,8 +33,8 @@ type upstream struct {
 }
 
 // conn returns the connection for requests that are compressed with an encoding, or for "" with none. gRPC takes a
-// compressor that is not registered only for a whole connection. md is that of the call.
-func (u *upstream) conn(encoding string, md metadata.MD) (*grpc.ClientConn, error) {
+// compressor that is not registered only for a whole connection. ctx is that of the call.
+func (u *upstream) conn(ctx context.Context, encoding string) (*grpc.ClientConn, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.byEncoding == nil {
@@ -43,6 +43,7 @@ func (u *upstream) conn(encoding string, md metadata.MD) (*grpc.ClientConn, erro
 	if c := u.byEncoding[encoding]; c != nil {
 		return c, nil
 	}
+	md, _ := metadata.FromIncomingContext(ctx)
 	o := []grpc.DialOption{
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return u.relay.Dial(ctx) }),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), // Dial adds TLS
