@@ -6,13 +6,16 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Decode returns a text without its byte order mark, and as UTF-8 if the mark is that of UTF-16. Input without a mark is
-// returned as it is, and is not copied. Invalid UTF-8 stays invalid, so that callers can refuse it.
+const markOfUTF8 = "\ufeff"
+
+// Decode returns a text without its byte order mark, and as UTF-8 if the mark is that of UTF-16. Only UTF-16 is copied.
+// Invalid UTF-8 stays invalid, so that callers can refuse it.
 func Decode[T string | []byte](text T) T {
-	if len(text) == 0 || text[0] < 0xef { // no mark begins so
-		return text
+	head := string(text[:min(len(text), len(markOfUTF8))])
+	if head == markOfUTF8 {
+		return text[len(markOfUTF8):]
 	}
-	if text[0] != 0xef && len(text)%2 != 0 { // not UTF-16, whatever it begins with
+	if head < "\xfe" || len(text)%2 != 0 { // not UTF-16
 		return text
 	}
 	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), []byte(text))

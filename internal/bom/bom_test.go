@@ -2,6 +2,16 @@ package bom
 
 import "testing"
 
+// A request of spans can have many megabytes.
+func TestUTF8IsNotCopied(t *testing.T) {
+	for _, mark := range []string{"", "\ufeff"} {
+		text := []byte(mark + "😀{}")
+		if got := Decode(text); &got[0] != &text[len(mark)] {
+			t.Errorf("%q was copied", text)
+		}
+	}
+}
+
 func TestDecode(t *testing.T) {
 	for in, want := range map[string]string{
 		"":                              "",
