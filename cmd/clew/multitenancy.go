@@ -3,8 +3,11 @@ package main
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"time"
 
+	"github.com/clewtrace/clew/distributor"
+	"github.com/clewtrace/clew/gateway"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -72,4 +75,20 @@ func (p *process) needsMultitenancy(id tenant.ID) bool {
 func hiddenTenantError(id tenant.ID) error {
 	return fmt.Errorf("multitenancy is not set, but tenant %s has stored spans, which would be hidden: "+
 		"start with your --config, or with --set multitenancy=true. To serve only the tenant %s, set multitenancy to false", id, tenant.Single)
+}
+
+// guardTenants keeps the tenants of a separate gateway from sharing the spans of a process without multitenancy.
+func (p *process) guardTenants(h http.Handler) http.Handler {
+	if p.c.Multitenancy {
+		return h
+	}
+	return gateway.RefuseSeveralTenants(h)
+}
+
+// guardExports is like guardTenants, for OTLP over gRPC.
+func (p *process) guardExports() distributor.Authorize {
+	if p.c.Multitenancy {
+		return nil
+	}
+	return gateway.RefuseExportOfSeveralTenants
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/frontend/zipkinapi"
 	"github.com/clewtrace/clew/internal/cluster/logouts"
-	"github.com/clewtrace/clew/internal/cluster/ring"
 )
 
 // fullQuerier returns the local querier or, in a cluster, a dispatcher to all queriers.
@@ -80,26 +79,6 @@ func (p *process) buildFrontend(context.Context) error {
 	return p.openGRPC("Tempo API, streaming gRPC", "ports.tempo_grpc", p.c.Ports.TempoGRPC, deletionAPI.RegisterTempo(tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))))
 }
 
-// storedLogouts keeps the sessions that have ended in the store.
-func (p *process) storedLogouts() logouts.Source {
-	problem := func() error { return p.storeProblem("logouts") }
-	if p.store == nil {
-		return func(context.Context, logouts.List) (logouts.List, error) { return nil, problem() }
-	}
-	return logouts.InStore(p.store, problem)
-}
-
-// withLogouts adds the route for separate gateways, which may know either of a frontend's ports.
-func withLogouts(other http.Handler, ended logouts.Source) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPost && r.URL.Path == logouts.Path {
-			ended.ServeHTTP(w, r)
-		} else {
-			other.ServeHTTP(w, r)
-		}
-	})
-}
-
 // prometheusAPI returns the handler of the Prometheus API.
 func (p *process) prometheusAPI(q frontend.FullQuerier, o frontend.Options) http.Handler {
 	return promapi.New(p.c.Frontend, q, o, promapi.Options{Events: p.events(frontend.Instrument(q)), Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
@@ -135,25 +114,4 @@ func withProxiedAPIs(app, streams, zipkin http.Handler) http.Handler {
 			app.ServeHTTP(w, r)
 		}
 	})
-}
-
-// servesZipkinQueries reports whether the Zipkin port serves the query API.
-func (p *process) servesZipkinQueries() bool {
-	return p.hasRole(ring.Frontend) && p.c.Frontend.ZipkinQueries && p.c.Ports.Zipkin >= 0
-}
-
-// openZipkin opens the Zipkin port for queries and, if this process has a distributor, for spans.
-func (p *process) openZipkin(queries http.Handler) error {
-	name, h := "Zipkin query API", queries
-	if spans := p.zipkinSpans; spans != nil {
-		name = "Zipkin spans, query API"
-		h = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodGet || r.Method == http.MethodHead {
-				queries.ServeHTTP(w, r)
-			} else {
-				spans.ServeHTTP(w, r)
-			}
-		})
-	}
-	return p.openHTTP(name, "ports.zipkin", p.c.Ports.Zipkin, h)
 }

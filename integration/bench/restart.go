@@ -13,44 +13,6 @@ import (
 	"github.com/clewtrace/clew/internal/loadgen/drive"
 )
 
-// coldLookups is how many traces are looked up after each start.
-const coldLookups = 10
-
-// traceByIDCold restarts the dataset's server, and looks up traces that it has not read since. The
-// operating system's page cache stays warm.
-func traceByIDCold(l *lab) (measured, error) {
-	m := measured{format: "%.2f ms", of: "look-ups"}
-	b, err := l.dataset()
-	if err != nil {
-		return m, err
-	}
-	m.invalid = b.notFromBlocks()
-	q := b.byIDJaeger(true)
-	for r := range 3 {
-		if _, err := b.server.Stop(); err != nil {
-			return m, err
-		}
-		if b.server, err = l.NewServer(b.server.DataDir); err != nil {
-			return m, err
-		}
-		if err := b.server.WaitRead(l.Ctx); err != nil {
-			return m, err
-		}
-		for k := range coldLookups {
-			n := r*coldLookups + k
-			began := time.Now()
-			body, err := b.server.Get(q.port, q.path(n), q.header)
-			took := time.Since(began)
-			if _, err := q.check(n, body, err); err != nil {
-				return m, err
-			}
-			m.values = append(m.values, float64(took.Microseconds())/1000)
-		}
-	}
-	m.note = fmt.Sprintf("the first %d of each of 3 starts", coldLookups)
-	return m, nil
-}
-
 // recovery is the time that a server took to recover after kill -9.
 type recovery struct {
 	spans      int64
