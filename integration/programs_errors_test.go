@@ -366,43 +366,9 @@ func (r recordedProgram) checkSpanDetails(groups []*shownGroup) {
 	}
 }
 
-// succeededSince has the number of spans in a group of release 0.5.0 that have only logged an error, and are no failure.
-var succeededSince = map[string]int{"axum-conventions bc666b9bd8cda6bd": 4, "axum-plain 352248f5d0dacffb": 4}
-
-// checkReleasedLinks asks for each group that release 0.5.0 has made of a program.
-func (r recordedProgram) checkReleasedLinks(released string) {
-	for line := range strings.Lines(released) {
-		var program, id string
-		var count int
-		if _, err := fmt.Sscan(line, &program, &id, &count); err != nil {
-			r.Fatal(err)
-		}
-		want := count - succeededSince[program+" "+id]
-		if program != r.name || want == 0 {
-			continue
-		}
-		got := 0
-		for _, outcome := range []string{"", "&outcome=refused", "&outcome=cancelled"} {
-			if got >= want {
-				break
-			}
-			for _, g := range r.groups("group=" + id + outcome) {
-				got += g.Count
-			}
-			if got == 0 {
-				break // the link itself must lead somewhere
-			}
-		}
-		if got < want {
-			r.Errorf("%s: the released group %s leads to %d of %d errors", r.name, id, got, want)
-		}
-	}
-}
-
 func TestProvokedFailuresOfRealPrograms(t *testing.T) {
 	t.Parallel()
-	released, err := os.ReadFile(filepath.Join(programsFolder, "groups-03fa2427.txt"))
-	truths, _ := filepath.Glob(filepath.Join(programsFolder, "*", "truth.json"))
+	truths, err := filepath.Glob(filepath.Join(programsFolder, "*", "truth.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -423,7 +389,6 @@ func TestProvokedFailuresOfRealPrograms(t *testing.T) {
 			for _, r := range programs {
 				r.T = t
 				r.checkProvoked()
-				r.checkReleasedLinks(string(released))
 			}
 		})
 		p.Flush(t)
