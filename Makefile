@@ -3,6 +3,8 @@ GO ?= go
 # The default is a count, because a fuzzer fails if its time runs out before it has read its corpus.
 FUZZTIME ?= 200x
 LINT_VERSION = v2.15.0
+NPM_CI = npm ci --no-audit --no-fund --ignore-scripts
+MAKEFLAGS += --no-print-directory
 
 # Everything is built like a release: without cgo, local paths or DWARF. Tests, lint and releases
 # then share one build cache. Only the race detector needs cgo.
@@ -23,7 +25,8 @@ RERUN = $(GO) run ./cmd/internal/rerun
 # The packages that make test and make lint cover, as in make test PACKAGES="./querier ./storage/...".
 PACKAGES = ./...
 
-.PHONY: help demo run up build docs api proto image release record-release check flags test test-build test-integration test-slowest test-others test-fuzzers test-system test-clusters test-chart test-suites test-left-suites test-clients test-race-slow test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak scores chaos bench steady microbench ui test-ui screenshots
+# No target is a file.
+.PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' $(MAKEFILE_LIST))
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
@@ -57,7 +60,7 @@ docs: ## generate the configuration and metrics references, the OpenAPI document
 
 api: ## generate the OpenAPI document, and from it the types of the web UI (needs Node)
 	$(GO) generate ./cmd/internal/openapi
-	cd frontend/ui && npm ci --no-audit --no-fund --ignore-scripts && npm run -s types
+	cd frontend/ui && $(NPM_CI) && npm run -s types
 
 proto: ## generate the Go code for the .proto files
 	$(GO) run ./cmd/internal/protogen
@@ -66,22 +69,22 @@ BASE = main
 check: ## lint and test the packages that have changed since the branch BASE, and their direct importers
 	@packages=$$($(RERUN) -changed '$(BASE)') || exit; \
 	if [ -z "$$packages" ]; then echo 'No package has changed since $(BASE).'; exit; fi; \
-	$(MAKE) --no-print-directory test ALSO=lint PACKAGES="$$packages" RESULTS=build/tests/check.json
+	$(MAKE) test ALSO=lint PACKAGES="$$packages" RESULTS=build/tests/check.json
 
 # Everything is compiled first. Otherwise the parallel go commands would each compile the shared packages.
 test: ## run the quick tests of all packages, or of PACKAGES (needs only Go)
-	@$(MAKE) --no-print-directory test-build
+	@$(MAKE) test-build
 	@rm -f $(RESULTS)
-	@$(MAKE) --no-print-directory -j 4 $(TEST_PARTS) $(ALSO)
+	@$(MAKE) -j 4 $(TEST_PARTS) $(ALSO)
 	@$(RERUN) $(if $(ABOVE_QUICK),-again,-sum) $(RESULTS)
 
 flags: ## print the environment in which go test shares the build cache of make test: eval "$(make flags)"
 	@echo "export CGO_ENABLED=$$CGO_ENABLED GOFLAGS=\"$$GOFLAGS\""
 
 test-system: ## test clusters of processes, and the Helm chart
-	@$(MAKE) --no-print-directory test-build
+	@$(MAKE) test-build
 	@rm -f build/tests/system.json
-	@$(MAKE) --no-print-directory -j 2 test-clusters test-chart
+	@$(MAKE) -j 2 test-clusters test-chart
 	@$(RERUN) -again build/tests/system.json
 
 # The suite clients is a module of its own. The others are those of storage/storagetest/effort.
@@ -93,9 +96,9 @@ test-suites: export CLEW_SUITES = $(LEFT_SUITES)
 test-suites: ## after make test, install and run the suites whose inputs seldom change (SUITES="stores duckdb"; CONTRIBUTING.md)
 	$(if $(UNKNOWN_SUITES),$(error there is no suite $(UNKNOWN_SUITES): choose from $(ALL_SUITES)))
 	@for suite in $(SUITES); do integration/$$suite.sh || exit 1; done
-	@$(MAKE) --no-print-directory test-build
+	@$(MAKE) test-build
 	@rm -f build/tests/suites.json
-	@$(MAKE) --no-print-directory -j 2 $(if $(LEFT_SUITES),test-left-suites) $(if $(filter clients,$(SUITES)),test-clients)
+	@$(MAKE) -j 2 $(if $(LEFT_SUITES),test-left-suites) $(if $(filter clients,$(SUITES)),test-clients)
 	@$(RERUN) -again build/tests/suites.json
 
 # The tier of each target (storage/storagetest/effort). make test takes it from the environment.
@@ -125,8 +128,6 @@ test-build:
 
 # go vet is left to make lint, because it reads all libraries a second time.
 RESULTS = build/tests/test.json
-TEST = $(RERUN) -to $(RESULTS)
-TEST_SYSTEM = $(RERUN) -to build/tests/system.json
 TESTFLAGS = -vet=off -timeout=40m
 # The process tests take longest, and mostly wait for timers, disks and processes. The other tests
 # are compiled at a lower priority, so that they use the idle CPU time.
@@ -139,28 +140,28 @@ SLOWEST = ./cmd/clew ./compactor ./frontend/incidents ./querier ./storage/backen
 TEST_PARTS = test-integration test-slowest test-others
 
 test-integration:
-	@$(TEST) -- $(TESTFLAGS) -count=1 $(filter ./integration $(if $(ABOVE_QUICK),,$(CLUSTERS)),$(LISTED))
+	@$(RERUN) -to $(RESULTS) -- $(TESTFLAGS) -count=1 $(filter ./integration $(if $(ABOVE_QUICK),,$(CLUSTERS)),$(LISTED))
 
 test-slowest:
-	@$(TEST) -- $(BESIDE) $(filter $(SLOWEST),$(LISTED))
+	@$(RERUN) -to $(RESULTS) -- $(BESIDE) $(filter $(SLOWEST),$(LISTED))
 
 test-others:
-	@$(TEST) -- $(BESIDE) $(filter-out ./integration $(CLUSTERS) $(SLOWEST),$(LISTED))
+	@$(RERUN) -to $(RESULTS) -- $(BESIDE) $(filter-out ./integration $(CLUSTERS) $(SLOWEST),$(LISTED))
 
 test-fuzzers: ## run each fuzzer on a few new inputs, which are the same on every machine
 	@mkdir -p build/tests
 	@rm -f build/tests/fuzzers.json
-	@$(MAKE) --no-print-directory fuzz FUZZSHORT=1 FUZZNOTES=build/tests/fuzzers.json
+	@GO='$(GO)' FUZZSHORT=1 FUZZNOTES=build/tests/fuzzers.json integration/fuzz.sh $(FUZZTIME)
 	@$(RERUN) -sum build/tests/fuzzers.json
 
 test-clusters:
-	@$(TEST_SYSTEM) -- $(TESTFLAGS) -count=1 '-skip=^TestReleased' $(CLUSTERS)
+	@$(RERUN) -to build/tests/system.json -- $(TESTFLAGS) -count=1 '-skip=^TestReleased' $(CLUSTERS)
 
 # The modules ringdskit and mesh run only in make soak: they take 60 and 30 CPU-seconds to build.
 # Go's test cache does not see the files that a module's tests read outside that module.
 MODULE = $(BESIDE) -count=1 $(call unoptimized,$(ONLY_IN_MODULES)) ./...
 test-chart:
-	@$(TEST_SYSTEM) -C integration/chart -- $(MODULE)
+	@$(RERUN) -to build/tests/system.json -C integration/chart -- $(MODULE)
 
 test-clients:
 	@$(RERUN) -to build/tests/suites.json -C integration/otlpclients -- $(MODULE)
@@ -190,9 +191,7 @@ test-released: ## upgrade from the previous release, and go back (needs the git 
 # The first run uses the fixed seed. It shows which tests take a seed, and how long each takes.
 test-seeds: export CLEW_EFFORT = full
 test-seeds:
-	@CLEW_SEED= $(MAKE) --no-print-directory test
-	@CLEW_SEED= $(MAKE) --no-print-directory test-system
-	@CLEW_SEED= $(MAKE) --no-print-directory test-suites
+	@for target in test test-system test-suites; do CLEW_SEED= $(MAKE) $$target || exit; done
 	@CLEW_SUITES='$(LEFT_SUITES)' $(RERUN) -seeds build/tests/test.json build/tests/system.json build/tests/suites.json
 
 test-summary:
@@ -202,7 +201,7 @@ test-times: ## after a test target, print the 30 slowest packages and tests
 	@$(RERUN) -times build/tests/*.json
 
 fuzz: ## run each fuzzer for FUZZTIME (a count such as 1000x, or a duration)
-	@GO='$(GO)' FUZZSHORT=$(FUZZSHORT) FUZZNOTES=$(FUZZNOTES) integration/fuzz.sh $(FUZZTIME)
+	@GO='$(GO)' integration/fuzz.sh $(FUZZTIME)
 
 soak: ## run the long test campaigns (hours; SOAK="--list", or names of campaigns; CONTRIBUTING.md)
 	@GO='$(GO)' integration/soak.sh $(SOAK)
@@ -221,15 +220,14 @@ chaos: ## inject random faults into a cluster of real processes for the duration
 bench: ## measure a real process with a million spans per run (15 to 20 minutes, longer the first time; BENCH="--help")
 	$(GO) run ./integration/bench $(BENCH)
 
-# Running this many tests in parallel overloads the machine, which exposes tests that depend on
-# timing.
+# Running this many tests in parallel overloads the machine, which exposes tests that depend on timing.
 STEADY ?= 20
 STEADY_FLAGS = TESTFLAGS='$(TESTFLAGS) -count=1 -p=3 -parallel=8'
 steady: ## run the tests of make test STEADY times under load, and stop at the first failure (CONTRIBUTING.md)
-	@$(MAKE) --no-print-directory test-build
+	@$(MAKE) test-build
 	@mkdir -p build/tests
 	@for n in $$(seq $(STEADY)); do echo "run $$n of $(STEADY)"; rm -f build/tests/test.json; \
-		$(NEW_SEED) $(MAKE) --no-print-directory -j 3 $(TEST_PARTS) $(STEADY_FLAGS) >build/tests/steady.txt 2>&1 && \
+		$(NEW_SEED) $(MAKE) -j 3 $(TEST_PARTS) $(STEADY_FLAGS) >build/tests/steady.txt 2>&1 && \
 		$(RERUN) -sum build/tests/test.json || { grep -av '^ok\|^fuzz\|no test files' build/tests/steady.txt; exit 1; }; \
 		uptime; done
 
@@ -240,16 +238,15 @@ lint: ## run golangci-lint
 	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION) run $(PACKAGES)
 
 ui: ## rebuild the web UI into frontend/ui/dist, which is committed (needs Node 18.17 or newer)
-	cd frontend/ui && npm ci --no-audit --no-fund --ignore-scripts && npm run -s types -- --check && npm run -s check && npm run -s lint && npm run -s test && npm run -s build
+	cd frontend/ui && $(NPM_CI) && npm run -s types -- --check && npm run -s check && npm run -s lint && npm run -s test && npm run -s build
 
-UI_TESTS =
 test-ui: ## test the web UI in headless Chromium against a real process (UI_TESTS="search trace"; as root on Debian, installs what is missing)
 	integration/ui/setup.sh
-	cd integration/ui && npm ci --no-audit --no-fund --ignore-scripts
+	cd integration/ui && $(NPM_CI)
 	@rm -f build/tests/ui.json
 	@$(RERUN) -to build/tests/ui.json -C integration/ui -browser 'node events.mjs' -- $(UI_TESTS:=.test.mjs)
 	@$(RERUN) -again build/tests/ui.json
 
 screenshots: ## retake the screenshots of the web UI in docs/images
 	integration/ui/setup.sh fonts
-	cd integration/ui && npm ci --no-audit --no-fund --ignore-scripts && npm run -s screenshots
+	cd integration/ui && $(NPM_CI) && npm run -s screenshots

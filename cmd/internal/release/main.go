@@ -2,6 +2,9 @@
 // platforms, Linux packages and a container image, each with an SBOM and third-party licences. It needs only
 // Go, not a container engine, and the same commit gives the same bytes. make release and make image run this
 // command.
+//
+// The image is not built with ko, which puts the binary in /ko-app on top of an existing base image. ko cannot add a
+// writable /data, a volume or ports, so that base would still have to be built. Its SBOM is SPDX, and Clew's is CycloneDX.
 package main
 
 import (

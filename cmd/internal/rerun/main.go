@@ -12,7 +12,11 @@
 //
 // Only browser tests may be retried, and tests whose failures were all reported with testseed.TooSlow. A panic
 // in a package, or in a program that its tests started, prevents every retry there. A retry uses the seed that
-// failed. A test that passes on a retry counts as passed, and the summary names it as flaky.
+// failed. A test that passes on a retry counts as passed, and the summary names it as flaky. A browser
+// test runs again with the rest of its file, because it may need their spans.
+//
+// gotestsum's --rerun-fails would not do: it retries a test whatever made it fail, and cannot give a retry the seed
+// that failed. The selection of suites and of seeded tests would also still need this reader of go test -json.
 //
 // With -left NAMES, the first form runs only those tests and subtests of the packages that were left to the named
 // suites (see storage/storagetest/effort) in the results of -after. With -list FILE, it runs the tests that the
