@@ -1,4 +1,4 @@
-// A TraceQL tokenizer that mirrors query/traceql/lex.go. Unlike the server, it accepts any text, because it runs
+// A TraceQL tokenizer that mirrors querier/traceql/lex.go. Unlike the server, it accepts any text, because it runs
 // while the user types.
 
 export type TokenKind = 'field' | 'string' | 'number' | 'constant' | 'word' | 'operator' | 'bracket' | 'comment' | 'other';
