@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,7 +45,16 @@ func (v *view) warningsOf(rule *rulefile.Rule) []string {
 }
 
 // formerNamesOf says why a *rulefile.Rule or a *rulefile.Objective is not healthy although it is evaluated, or returns "".
-func (v *view) formerNamesOf(rule any) string { return v.rules.check(v.metrics).formerNames[rule] }
+func (v *view) formerNamesOf(rule any) string {
+	renamed := ""
+	switch r := rule.(type) {
+	case *rulefile.Rule:
+		renamed = v.state.renamedAmong(vanished.OfRule(r, v.metrics), r.Requests)
+	case *rulefile.Objective:
+		renamed = v.state.renamedAmong(vanished.OfObjective(r), r.Requests)
+	}
+	return cmp.Or(v.rules.check(v.metrics).formerNames[rule], renamed)
+}
 
 // viewOf returns the view of the user in ctx. After an error it has no state.
 func (r *Ruler) viewOf(ctx context.Context, id tenant.ID) (v *view, err error) {

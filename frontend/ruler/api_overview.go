@@ -31,9 +31,9 @@ type overviewJSON struct {
 	Removed []episodeJSON `json:"removed"`
 	MayEdit bool          `json:"mayEdit"`
 	Reason  string        `json:"reason,omitempty"` // why MayEdit is false
-	// CanCountRequests is always set: a rule may have `requests`.
+	// CanCountRequests is always set, for a page of 0.6.0 that is still open: a rule may have `requests`.
 	CanCountRequests bool `json:"canCountRequests,omitempty"`
-	// CanUseOutcomes is always set: a query may have span:outcome.
+	// CanUseOutcomes is always set, for the same reason: a query may have span:outcome.
 	CanUseOutcomes bool `json:"canUseOutcomes,omitempty"`
 	// Notifies is false if the tenant has neither an Alertmanager nor a receiver.
 	Notifies   bool     `json:"notifies"`
@@ -165,7 +165,7 @@ func (v *view) addState(e *entryJSON, key string) {
 	}
 }
 
-// addFormerNames keeps a rule that has a name of an earlier release from being ok.
+// addFormerNames keeps a rule that has a former name from being ok.
 func (v *view) addFormerNames(e *entryJSON, rule any) {
 	if problem := v.formerNamesOf(rule); problem != "" {
 		e.Error = cmp.Or(e.Error, v.reason(problem))

@@ -25,7 +25,7 @@ type checkedRules struct {
 	byName   map[string][]*rulefile.Rule // the recording rules
 	shapes   map[*rulefile.Rule]promeval.Shape
 	warnings map[*rulefile.Rule][]string
-	// formerNames says how to change each *rulefile.Rule and *rulefile.Objective that has a name of an earlier release.
+	// formerNames says how to change each *rulefile.Rule and *rulefile.Objective of a file that has a name of an earlier release.
 	formerNames map[any]string
 }
 
@@ -48,10 +48,11 @@ func (t *tenantRules) check(m *limits.Metrics) *checkedRules {
 		c.formerNames[rule] = formerNamesOfRule(rule)
 	}
 	for _, o := range t.Objectives {
-		isFollowed := t.unmigrated != "" && slices.ContainsFunc(t.stored, func(s storedRule) bool { return s.objective == o })
-		if !isFollowed {
-			c.formerNames[o] = formerNameOfObjective(o)
-		}
+		c.formerNames[o] = formerNameOfObjective(o)
+	}
+	for _, s := range t.stored { // it is migrated, or newer than that: localhost and graphql.execute can be present names too
+		delete(c.formerNames, s.rule)
+		delete(c.formerNames, s.objective)
 	}
 	t.checked.Store(c)
 	return c

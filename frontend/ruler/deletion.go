@@ -159,6 +159,7 @@ func (w *worker) applyDeletions(rules *tenantRules) {
 		clear(s.Ledgers)
 	}
 	s.Vanished = nil // its warnings have operations of spans
+	s.NamedBy = nil
 	// The deletion may have erased the environment of a stored objective, which is then no longer among the rules.
 	used, owners := byIndicator(rules.Objectives), rules.byOwner()
 	maps.DeleteFunc(s.Ledgers, func(key string, _ *objective.Ledger) bool { return used[key] == nil && objective.NamesEnvironment(key) })

@@ -19,9 +19,13 @@ import (
 )
 
 // A rule on a name that an earlier release gave an operation or a peer would watch nothing. This file spells such a rule
-// anew. migrate.go stores the result for stored rules, and any other rule has it in an error.
+// anew. migrate.go stores the result for stored rules, and a rule in a file has it in an error.
 
-const spanNameLabel = "span_name"
+const (
+	spanNameLabel = "span_name"
+	// usualExecution is the commonest of the former operations of GraphQL.
+	usualExecution = "graphql.execute"
+)
 
 // serviceOperation has the service "" for all services.
 type serviceOperation struct{ service, operation string }
@@ -30,12 +34,17 @@ type serviceOperation struct{ service, operation string }
 // be the name itself. It is nil without a look at the spans.
 type successors map[serviceOperation]map[string]float64
 
-// written returns the names in a test. People seldom escape their dots in a regular expression.
+// written returns the names in a test. People seldom escape their dots in a regular expression. One such as graphql.*
+// counts as naming usualExecution, unless it excludes: then it may be meant for the steps of a query.
 func (t nameTest) written() []string {
 	if len(t.spelled) > 0 {
 		return slices.Sorted(slices.Values(t.spelled))
 	}
-	return strings.Split(strings.ReplaceAll(t.text, `\`, ""), "|")
+	names := strings.Split(strings.ReplaceAll(t.text, `\`, ""), "|")
+	if !t.excludes && strings.Contains(t.text, "graphql") && t.matches(usualExecution) && !slices.Contains(names, usualExecution) {
+		names = append(names, usualExecution)
+	}
+	return names
 }
 
 // formerName returns the zero value unless a name is a former one, and the test misses what has become of it.

@@ -32,6 +32,7 @@ func callsIn(selector string) string {
 // formerAlerts has queries for the calls of withFormerRules, and what they counted in a minute under the former names.
 var formerAlerts = map[string]float64{
 	callsIn(`operation="graphql.execute"`):                                       7,
+	callsIn(`operation=~"graphql.*"`):                                            15,
 	callsIn(`operation!="graphql.execute"`):                                      120,
 	callsIn(`operation="` + formerHost + `"`):                                    16,
 	callsIn(fmt.Sprintf("operation=~%q", "GET /|"+regexp.QuoteMeta(formerHost))): 48,
@@ -255,6 +256,50 @@ objectives: [{name: SLO, service: shop, normalized_operation: graphql.execute, t
 		}
 		if _, body := ask(l.single(), t, r, "/api/v1/rules", nil); strings.Count(body, `"health":"ok"`) != 1 {
 			t.Errorf("want only Present to be healthy: %s", body)
+		}
+	})
+}
+
+// The text of these names does not show whether they are former ones.
+func TestFilesWithRenamedRoutesAreNotOK(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.addPowersOfTwo(ptrace.StatusCodeUnset, span{name: "GET /errors/404", route: "/errors/404"},
+			span{name: "GET /api/users/{id}"}, span{name: "GET /users/me"})
+		states := map[string]string{"GET /errors/{id}": "failing", "GET /api/**": "failing", "GET /users/{id}": "ok"}
+		var rules []string
+		for name := range states {
+			rules = append(rules, fmt.Sprintf(`{alert: %q, expr: '%s > 999'}`, name, callsIn(`operation="`+name+`"`)))
+		}
+		l.write("a.yaml", "groups: [{name: g, rules: ["+strings.Join(rules, ",")+"]}]")
+		r, _ := l.start(nil)
+		l.until(2)
+		for name, state := range states {
+			if e := l.entry(r, name); e.State != state || len(e.Warnings) != 1 {
+				t.Errorf("%s is %s with the warnings %q, want %s with one", name, e.State, e.Warnings, state)
+			}
+		}
+	})
+}
+
+// A query without a name still has the operation graphql.execute, and an address without a port the peer localhost.
+func TestNewStoredRulesKeepNamesThatLookFormer(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.addPowersOfTwo(ptrace.StatusCodeUnset, span{name: "graphql.execute", peer: "localhost"})
+		r, _ := l.start(nil)
+		for name, query := range map[string]string{
+			"Operation": callsIn(`operation="graphql.execute"`),
+			"Peer":      `sum(increase(traces_service_graph_request_total{server="localhost"}[1m]))`,
+		} {
+			l.save(r, tenant.Single, "", fmt.Sprintf(`{"name":%q,"alert":{"query":%q,"op":">","threshold":999}}`, name, query))
+		}
+		l.save(r, tenant.Single, "", `{"name":"SLO","objective":{"service":"shop","normalizedOperation":"graphql.execute","target":0.99,"window":"1d"}}`)
+		l.until(3)
+		for _, name := range []string{"Operation", "Peer", "SLO"} {
+			if e := l.entry(r, name); e.State != "ok" || e.Stored.Revision != 1 {
+				t.Errorf("%s is %s at revision %d, with the error %q", name, e.State, e.Stored.Revision, e.Error)
+			}
 		}
 	})
 }

@@ -24,8 +24,8 @@
 //   - An exported rule behaves like the stored rule. The ruler turns each rule from the UI into the text of a rule
 //     file, and parses that text (frontend/ruler/stored).
 //   - A rule keeps its spans when a new pattern of the tenant renames their operation (renames.go).
-//   - A stored rule on a name of an earlier release gets the present name once (migrate.go). Any other rule on such a name
-//     is never reported as healthy (former_names.go).
+//   - A stored rule on a name of an earlier release gets the present name once (migrate.go). A rule in a file on such a
+//     name is not reported as healthy (former_names.go), nor is any rule whose calls a release has renamed (silence.go).
 //   - An SLO's window may be longer than the retention. The counts are stored in a ledger, and stay when their spans
 //     expire (frontend/ruler/objective).
 //   - A deletion also reaches alerts. A deletion does not say which label values it removes, so the ruler evaluates all

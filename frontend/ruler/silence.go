@@ -17,7 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
-// A rule is silent if it watches something that has no calls. Its evaluations succeed, so only a warning shows that.
+// A rule is silent if it watches something that has no calls. Its evaluations succeed, so only a warning shows that. If
+// the calls have got another name, the rule is not healthy either.
 
 const (
 	// namesInterval is the time between two checks of the names in rules. A check that has not finished within
@@ -168,11 +169,12 @@ func (e *evaluator) addFormerOperations(ctx context.Context, id tenant.ID, names
 	return nil
 }
 
-// enterVanished replaces state.Vanished, and logs what has changed. A warning stays until the watch knows better.
+// enterVanished replaces state.Vanished and state.NamedBy, and logs what has changed. A warning stays until the watch knows better.
 func (w *worker) enterVanished(all watches, namers []namer) {
 	w.stateMu.Lock()
 	defer w.stateMu.Unlock()
 	old, next := w.state.Vanished, map[string]string{}
+	namedBy := map[string]string{}
 	for _, n := range namers {
 		for _, name := range n.names {
 			key := vanishedKey(name, n.requests)
@@ -183,6 +185,9 @@ func (w *worker) enterVanished(all watches, namers []namer) {
 			}
 			if text != "" {
 				next[key] = text
+			}
+			if rules := all[n.requests].NamedBy(name, w.state.NamedBy[key]); rules != "" {
+				namedBy[key] = rules
 			}
 			switch {
 			case name.Kind == vanished.FailedCalls:
@@ -196,8 +201,9 @@ func (w *worker) enterVanished(all watches, namers []namer) {
 			}
 		}
 	}
-	if !maps.Equal(old, next) {
+	if !maps.Equal(old, next) || !maps.Equal(w.state.NamedBy, namedBy) {
 		w.state.Vanished = next
+		w.state.NamedBy = namedBy
 		signal(w.urgent)
 	}
 }
@@ -210,6 +216,16 @@ func (s *state) vanishedAmong(names []vanished.Name, requests bool) (warnings []
 		}
 	}
 	return warnings
+}
+
+// renamedAmong names the first of some names that has lost its calls to another name, or returns "".
+func (s *state) renamedAmong(names []vanished.Name, requests bool) string {
+	for _, n := range names {
+		if key := vanishedKey(n, requests); s.Vanished[key] != "" && s.NamedBy[key] != "" {
+			return fmt.Sprintf("a release or a setting has renamed the %s %.200q: change the rule to the present name", n.Kind, n.Value)
+		}
+	}
+	return ""
 }
 
 // silenceOf returns the warnings about an objective without calls. The ledger of a window that is shorter than a

@@ -59,6 +59,11 @@ objectives:
 		want(1, "Typo")
 		change("b", "GET /errors/404", "")
 		want(17, "Objective Operation Peer TraceQL Typo")
+		for name, state := range map[string]string{"Objective": "failing", "Operation": "failing", "Peer": "failing", "TraceQL": "failing", "Typo": "ok"} {
+			if e := l.entry(other, name); e.State != state || strings.Contains(e.Error, "renamed") != (state == "failing") {
+				t.Errorf("%s is %s with the error %q, want %s", name, e.State, e.Error, state)
+			}
+		}
 		for path, n := range map[string]int{"/api/v1/rules": 3, "/api/v1/objectives": 1} {
 			if _, body := ask(l.single(), t, other, path, nil); strings.Count(body, `probably named \"GET /errors/404\"`) != n {
 				t.Errorf("%s: %s", path, body)
@@ -72,5 +77,8 @@ objectives:
 		l.spans.do(func() { l.spans.lacking = false })
 		change("a", s.name, s.peer)
 		want(25, "Typo")
+		if e := l.entry(other, "Operation"); e.State != "ok" {
+			t.Errorf("with its calls back, a rule is %s with the error %q", e.State, e.Error)
+		}
 	})
 }

@@ -44,6 +44,8 @@ type state struct {
 	// Vanished has the warnings about the names of rules that have no calls, by vanishedKey. It is replaced
 	// like History.
 	Vanished map[string]string `cbor:",omitempty"`
+	// NamedBy has the results of vanished.Watch.NamedBy in the same way. 0.6.0 drops it.
+	NamedBy map[string]string `cbor:",omitempty"`
 	// Recorded is the progress of remote write, by source.key. It is set only for loading and saving.
 	Recorded map[string]recordedState `cbor:",omitempty"`
 }
@@ -71,7 +73,7 @@ func newState() *state {
 
 func (s *state) clone() *state {
 	return &state{Rules: maps.Clone(s.Rules), Ledgers: maps.Clone(s.Ledgers), Resolved: slices.Clone(s.Resolved), History: s.History, Deletions: s.Deletions, DeletedAt: s.DeletedAt,
-		Vanished: s.Vanished, Retention: s.Retention, MaxAlerts: s.MaxAlerts, HadFiles: s.HadFiles}
+		Vanished: s.Vanished, NamedBy: s.NamedBy, Retention: s.Retention, MaxAlerts: s.MaxAlerts, HadFiles: s.HadFiles}
 }
 
 // rule returns the state of a rule, which is empty if it was never evaluated.

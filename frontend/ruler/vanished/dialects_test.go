@@ -50,3 +50,22 @@ func TestOperationRenamedByCorrectedRow(t *testing.T) {
 		}
 	}
 }
+
+func TestCallsThatHaveEndedWereNotRenamed(t *testing.T) {
+	name := Name{Operation, "shop", "GET /cart"}
+	calls := &workload{operations: func(int) []string { return []string{"GET /"} }}
+	ask := func(ctx context.Context, r *rollups.Request) (*rollups.Answer, error) {
+		a, err := calls.ask(ctx, r)
+		a.Rules = "present"
+		return a, err
+	}
+	w := NewWatch([]Name{name})
+	if _, err := w.Update(t.Context(), ask, nil, start, func() bool { return true }); err != nil {
+		t.Fatal(err)
+	}
+	for before, want := range map[string]string{"": "", "present": "", "other": "other"} {
+		if got := w.NamedBy(name, before); got != want {
+			t.Errorf("after calls by the rules %q, it is named by %q, want %q", before, got, want)
+		}
+	}
+}

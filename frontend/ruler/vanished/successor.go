@@ -2,6 +2,7 @@ package vanished
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/storage/derived"
@@ -12,6 +13,8 @@ type successor struct {
 	operation string
 	likeness  int
 	calls     float64
+	// hadName is set if an earlier release gave this or another candidate the name of the other operation.
+	hadName bool
 }
 
 // candidate is an operation that has calls.
@@ -34,15 +37,23 @@ func wordsOf(operation string) []string {
 // New rules put placeholders into an operation or take them out, and a tenant's pattern often matches the old name.
 func (s *successor) consider(old string, candidates []candidate, rules *derived.Rules) {
 	words, renamed := wordsOf(old), rules.OperationOfName(old)
+	former := rules.FormerRenames([]string{old})
 	for _, c := range candidates {
 		score := likeness(words, c.words)
+		s.hadName = s.hadName || score > 0 && hadName(former, c.operation, old)
 		if c.operation == renamed {
 			score = math.MaxInt
 		}
 		if score > s.likeness || score > 0 && score == s.likeness && c.calls > s.calls {
-			*s = successor{c.operation, score, c.calls}
+			*s = successor{c.operation, score, c.calls, s.hadName}
 		}
 	}
+}
+
+// hadName reports whether the spans of an operation may have had a former name. It makes up their own name.
+func hadName(former derived.Renames, operation, name string) bool {
+	spanName := strings.ReplaceAll(operation, "{id}", "47110")
+	return slices.Contains(former.OfSpans(spanName, operation, []string{name}), name)
 }
 
 // likeness returns the number of equal words, or 0 unless all others are placeholders on one side.

@@ -168,6 +168,26 @@ func (w *Watch) Warning(n Name) (text string, known bool) {
 	return describe(n, h, since.Time()), true
 }
 
+// earlierRelease is a result of NamedBy.
+const earlierRelease = "an earlier release"
+
+// NamedBy returns the ID of the rules by which a name last had calls. before is its previous result, also that of another
+// Watch. The result is "" once the calls have ended under the same rules. So a name that has both a warning and a result
+// was renamed.
+func (w *Watch) NamedBy(n Name, before string) string {
+	switch h := w.names[n]; {
+	case h == nil || n.Kind == FailedCalls:
+		return ""
+	case h.calls.last != 0 && !h.isVanished():
+		return w.rules
+	case h.calls.last == 0 && h.successor.hadName:
+		return earlierRelease
+	case h.calls.last != 0, before == w.rules && w.complete && h.isVanished():
+		return ""
+	}
+	return before
+}
+
 // isVanished counts only the time in which the service had calls, because a service that is down is another matter.
 func (h *history) isVanished() bool {
 	if h.calls.last != 0 {
