@@ -6,7 +6,7 @@ test('the kind decides what is a warning, in any words', () => {
   const shown = ['incident_limit', 'stalled', 'environment_failed', 'of_a_later_release'];
   for (const text of ['only those that stood out', 'add examine=true; or not', 'other words']) {
     const lacks = ['screened', 'unrecorded', ...shown].map((kind) => ({ kind, text }) as Lack);
-    const warnings = warningsOf({ lacks, incomplete: text }, ['unrecorded']);
+    const warnings = warningsOf({ lacks }, ['unrecorded']);
     assert.deepEqual(warnings.map((l) => l.kind), shown);
     assert.ok(warnings.every(hidesIncidents));
     assert.equal(lacksText(warnings), text);
@@ -14,9 +14,8 @@ test('the kind decides what is a warning, in any words', () => {
   assert.ok(!hidesIncidents({ kind: 'details', text: 'the time was not examined' }));
 });
 
-test('an answer without kinds is shown as it is', () => {
+test('an answer without lacks has no warning', () => {
   assert.deepEqual(warningsOf({}), []);
-  assert.equal(lacksText(warningsOf({ incomplete: 'a; b' })), 'a; b');
 });
 
 test('the details of a timeout have neither its advice nor the names of sources', () => {

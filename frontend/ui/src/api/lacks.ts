@@ -3,10 +3,9 @@ import type * as api from '../model/schema';
 export type Lack = api.FindingsLack;
 
 /** Returns what an answer lacks, without some kinds, rolesNote, and the screening that a large fleet always gets. Every
- * other kind is a warning, also one of a later release. A frontend of release 0.4.0 sends only the text. */
-export function warningsOf(answer: { lacks?: Lack[]; incomplete?: string }, quiet: readonly Lack['kind'][] = []): Lack[] {
-  const all: Lack[] = answer.lacks ?? (answer.incomplete ? [{ kind: 'other', text: answer.incomplete }] : []);
-  return all.filter(({ kind }) => kind !== 'screened' && kind !== 'roles' && !quiet.includes(kind));
+ * other kind is a warning, also one of a later release. */
+export function warningsOf({ lacks = [] }: { lacks?: Lack[] }, quiet: readonly Lack['kind'][] = []): Lack[] {
+  return lacks.filter(({ kind }) => kind !== 'screened' && kind !== 'roles' && !quiet.includes(kind));
 }
 
 /** Whether a lack may hide whole incidents, and not only details of those that are listed. */

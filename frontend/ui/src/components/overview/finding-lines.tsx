@@ -13,7 +13,6 @@ interface Props {
 
 /** The impact, the cause and the evidence of an incident, in the server's words. */
 export function Lines({ of: f, range, pending }: Props) {
-  // A frontend of an earlier release sends no lines.
   if (!f.lines) return <p>{withNames(f, f.summary)}</p>;
   const { impact, cause, evidence } = f.lines;
   return (

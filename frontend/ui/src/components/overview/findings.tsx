@@ -82,8 +82,7 @@ export function Findings({ found, range, list = found.list, alerts = found.alert
   );
   return (
     <>
-      {/* A frontend of an earlier release does not have the route. */}
-      {ruled.state === 'failed' && ruled.error.status !== 404 && <p class="quiet">Firing alerts cannot be shown. {ruled.error.message}</p>}
+      {ruled.state === 'failed' && <p class="quiet">Firing alerts cannot be shown. {ruled.error.message}</p>}
       {alone.length > 0 && <section class="panel alarming" aria-label="Firing alerts"><Firing list={alone} omitted={found.omitted} /></section>}
       {list.length === 0 ? lacks : (
         <section class="findings" aria-label="Incidents">

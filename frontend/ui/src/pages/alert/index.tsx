@@ -14,7 +14,7 @@ import { inEnvironment } from '../../model/alerts';
 import { findOperation } from '../../model/roles';
 import { steps, useEntered } from './address';
 import { blank, chosen, conditionOf, isTraceQL, keepUnchanged, namingOf, parseThreshold, type Draft, type Mistakes } from './draft';
-import { failedInRule, hasRequests, kindsOf, measuresOf, spanKinds, subjectName, type Measure } from './measures';
+import { hasRequests, kindsOf, measuresOf, spanKinds, subjectName, type Measure } from './measures';
 import { draftFor, originOf } from './origin';
 import { PreviewPanel } from './preview';
 import { RoutingLine } from './routing';
@@ -70,10 +70,9 @@ function Editor({ rules, old }: { rules: Rules; old?: StoredRule }) {
   const known = overview.state === 'loaded' ? overview.answer.value : undefined;
   const row = service?.operation === undefined ? known?.services[0] : findOperation(known?.operations, service);
   // A stored rule keeps its way of counting.
-  const requests = Boolean(old ? old.requests : rules.canCountRequests) && (kept !== undefined || hasRequests(subject, row));
+  const requests = Boolean(!old || old.requests) && (kept !== undefined || hasRequests(subject, row));
 
-  const failed = failedInRule(Boolean(rules.canUseOutcomes));
-  const measures = old?.objective ? [] : measuresOf(subject, row && { ...row, sidecars: known?.services[0]?.sidecars }, requests, failed).map((m) => (m.key === kept?.measure?.key ? kept.measure : m));
+  const measures = old?.objective ? [] : measuresOf(subject, row && { ...row, sidecars: known?.services[0]?.sidecars }, requests).map((m) => (m.key === kept?.measure?.key ? kept.measure : m));
   const choice = edits.choice ?? origin?.draft.choice ?? (subject.of === 'query' ? 'query' : params.get('measure') ?? 'errors');
   const isObjective = choice === 'objective';
   const measure = choice === 'query' || isObjective ? undefined : measures.find((m) => m.key === choice) ?? measures[0];

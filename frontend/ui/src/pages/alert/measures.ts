@@ -5,7 +5,7 @@ import type { Unit } from '../../model/answers';
 import { isApart } from '../../model/roles';
 import type { Row } from '../../model/service-map';
 import { inService, serviceLabel } from '../../model/services';
-import { failedBeforeOutcomes, failedCondition, ofOperation, quote, spanset } from '../../model/traceql';
+import { failedCondition, ofOperation, quote, spanset } from '../../model/traceql';
 import { measureQuery } from '../../model/traceql-measure';
 
 export interface Measure {
@@ -50,9 +50,6 @@ const fromRollups = (all: (w: string) => string, failed: (w: string) => string, 
   errors: (w) => `(${failed(w)} or vector(0)) / ${all(w)}`,
   quantile: (q, w) => `histogram_quantile(${q}, sum by (le) (rate(${buckets}{${matchers.join(', ')}}[${w}])))`,
 });
-
-/** Returns the condition for failed spans in a rule. A frontend of release 0.5.0 cannot evaluate outcomes. */
-export const failedInRule = (canUseOutcomes: boolean): string => (canUseOutcomes ? failedCondition(true) : failedBeforeOutcomes);
 
 const errorRatio = (spans: string, failed: string): string => measureQuery({ spans, measure: 'errors', failed });
 
@@ -118,8 +115,8 @@ const fromSpans = (spans: string, failed: string): Queries =>
   ({ calls: () => `${spans} | rate()`, errors: () => errorRatio(spans, failed), quantile: (q) => `${spans} | quantile_over_time(duration, ${q})` });
 
 /** Returns the measures of a subject. row is the service or operation as its page shows it, with the service's
- * sidecars. requests says that the rule counts requests, and failed is the result of failedInRule. */
-export function measuresOf(s: Subject, row?: Row, requests = false, failed = failedInRule(true)): Measure[] {
+ * sidecars. requests says that the rule counts requests, and failed is its condition for failed spans. */
+export function measuresOf(s: Subject, row?: Row, requests = false, failed = failedCondition(true)): Measure[] {
   switch (s.of) {
     case 'service': {
       // The labels of span metrics know neither roles nor sidecars.

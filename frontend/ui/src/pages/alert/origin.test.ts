@@ -4,7 +4,7 @@ import type { StoredAlert, StoredRule } from '../../api/alerts';
 import type { Subject } from '../../model/alert-subject';
 import type { Row } from '../../model/service-map';
 import { blank, conditionOf, isTraceQL, keepUnchanged, readEdits } from './draft';
-import { failedInRule, hasRequests, measuresOf } from './measures';
+import { hasRequests, measuresOf } from './measures';
 import { draftFor, originOf } from './origin';
 
 const ruleOf = (alert: Partial<StoredAlert>): StoredRule => ({ name: 'n', alert: { query: '', op: '>', threshold: 1, ...alert } });
@@ -57,15 +57,13 @@ test('the alerts that 0.3.0 has stored are recognized', () => {
   }
 });
 
-test('the error ratios of 0.5.0 are recognized, and written while a frontend of that release runs', () => {
+test('the error ratios of 0.5.0 are recognized', () => {
   const failed = '(status = error || (kind = server && status = unset && ((span.http.response.status_code >= 500 && span.http.response.status_code < 600) || span.http.response.status_code =~ "5[0-9][0-9]" || (span.http.response.status_code = nil && ((span.http.status_code >= 500 && span.http.status_code < 600) || span.http.status_code =~ "5[0-9][0-9]")))))';
   const stored = { service: 'resource.service.name = "cart" && (kind = server || kind = consumer)', spans: 'name = "x"' };
   for (const [want, spans] of Object.entries(stored)) {
     const query = `({ ${spans} && ${failed} } | rate()) / ({ ${spans} } | rate())`;
     const { subject, draft, measure } = originOf(ruleOf({ unit: 'ratio', query }));
     assert.deepEqual([subject.of, draft.choice, measure?.query('5m')], [want, 'errors', query]);
-    const offered = measuresOf(subject, { now: { httpErrors: 1 } } as Row, false, failedInRule(false));
-    assert.equal(offered.find((m) => m.key === 'errors')?.query('5m'), query);
   }
 });
 

@@ -2,10 +2,11 @@
 // that query again. So this also works for the rules of earlier releases, and cannot change a rule.
 import type { StoredAlert, StoredRule } from '../../api/alerts';
 import type { Subject } from '../../model/alert-subject';
+import { failedBeforeOutcomes, failedCondition } from '../../model/traceql';
 import { readMeasure } from '../../model/traceql-measure';
 import { plainValue } from '../../model/traceql-query';
 import { draftOf, isTraceQL, type Draft } from './draft';
-import { failedInRule, kindsOf, measuresOf, ofService, type Measure } from './measures';
+import { kindsOf, measuresOf, ofService, type Measure } from './measures';
 
 export interface Origin {
   subject: Subject;
@@ -62,7 +63,7 @@ function candidates({ query }: StoredAlert): [Subject, Measure[]][] {
     { of: 'spans', q: readMeasure(query)?.spans ?? '' },
   ];
   // The release and the service's spans of that day decided about these.
-  const failures = [true, false].map(failedInRule);
+  const failures = [failedCondition(true), failedBeforeOutcomes];
   const ofAnyDay = [kindsOf(service), undefined].flatMap((kinds) => [undefined, ...failures].flatMap((failed) => ofService(service, kinds, failed)));
   return [[service, ofAnyDay], ...others.map((s): [Subject, Measure[]] => [s, failures.flatMap((failed) => measuresOf(s, undefined, false, failed))])];
 }

@@ -19,9 +19,8 @@ export function useIncidentAlerts(params: Record<string, string> = {}) {
   const got = useCached(`firing incidents ${JSON.stringify(params)}`, useRange().version, (signal) =>
     getIncidents({ firing: 'true', environment: '', ...params }, signal));
   const all: Partial<History> = got.state === 'loaded' ? got.answer.value : {};
-  // A frontend of an earlier release ignores the parameter.
-  const list = all.incidents?.filter((i) => i.firing) ?? [];
-  const more = list.length > 0 ? all.more ?? 0 : 0;
+  const list = all.incidents ?? [];
+  const more = all.more ?? 0;
   return { got, list, more, stalled: all.stalled, count: list.length + more + (all.stalled ? 1 : 0) };
 }
 
