@@ -37,8 +37,5 @@
 //   - by() produces more groups than fit in memory: further passes count the others. If time runs out, the result says so.
 //   - An attribute has too many values for compare(): only the attribute's total is counted.
 //   - An ingester does not know a request, or has other rules: the querier fetches the columns, and evaluates the query itself.
-//   - A process is too old to know extrapolate=true: weighted requests have names of their own, so the old process
-//     cannot answer with unweighted counts.
-//   - A querier is too old to count errors: the frontend fetches the errors with searches. No group is called new while
-//     old and new queriers both answer.
+//   - Queriers give errors different IDs, as during some upgrades: no group is called new while both kinds answer.
 package engine
