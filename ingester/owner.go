@@ -46,9 +46,6 @@ func (i *Ingester) Holds(ctx context.Context, ask []portion.Set) ([]peer.Held, e
 		// flush is meaningless. A query that plans with the current version misses none of them.
 		if more := i.flushed.Among(portion.Set{Stream: s.Stream, Seqs: rest.Without(h.Covered)}); len(more) > 0 {
 			h.Covered, h.Version = h.Covered.Union(more), max(list.Version, i.Dropped(s.Tenant))
-			if h.Version == 0 { // older releases then ignore Covered, and would build these again
-				h.Building = h.Building.Union(more)
-			}
 		}
 	}
 	return out, nil

@@ -59,8 +59,7 @@ type Held struct {
 	// Logged lists the portions that the ingester only keeps in its WAL.
 	Logged block.Intervals
 	// Covered are flushed portions. A query must plan with at least version Version of the
-	// tenant's manifest to do without them. Version is 0 if the manifest was deleted since; then
-	// they are in Building too, for releases that ignore Covered without a version.
+	// tenant's manifest to do without them. Version is 0 if the manifest was deleted since.
 	Covered block.Intervals
 	Version uint64
 }
