@@ -224,6 +224,32 @@ func TestBefore(t *testing.T) {
 	}
 }
 
+// TestDroppedMigrationsReturn starts from a roster as 0.6.0 leaves it. An ingester that is away would hold back
+// the migrations if its entry stayed so.
+func TestDroppedMigrationsReturn(t *testing.T) {
+	store := &backendtest.Memory{}
+	left := &List{Version: 3, Entries: []Entry{
+		{Identity: id("a", 1), State: Serving, Reads: versions.Oldest, Position: 9},
+		{Identity: id("b", 1), State: Serving, Reads: versions.Oldest},
+	}}
+	if _, err := store.Swap(t.Context(), Key, encode(left), ""); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := open(store).SetPosition(t.Context(), id("a", 1), 9); err != nil {
+		t.Fatal(err)
+	}
+	l, err := open(store).Read(t.Context(), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if own := l.Find(id("a", 1)); !own.Reads.MayMigrate() || own.Position != 9 {
+		t.Errorf("its own entry: %+v", own)
+	}
+	if other := l.Find(id("b", 1)); other.Reads.MayMigrate() {
+		t.Errorf("the entry of an ingester of 0.6.0: %+v", other)
+	}
+}
+
 // FuzzParse parses arbitrary bytes as a roster.
 func FuzzParse(f *testing.F) {
 	f.Add(encode(&List{Version: 3, Entries: []Entry{{id("a", 1), "z", Serving, 0, 0, 2, versions.Newest(), 9, true}, {id("b", 2), "", Lost, 3, 4, 0, versions.Set{}, 0, false}}, Absent: []string{"b"}, Gone: []portion.Identity{id("c", 1)}}))
