@@ -77,8 +77,7 @@ const (
 	RowKind      RowFields = 1 << 4
 	RowStatus    RowFields = 1 << 5
 	RowPeer      RowFields = 1 << 6
-	// RowEnvironment changes no hash of a row without an environment, so 0.3.0, which ignores it, finds the same
-	// rows in the blocks that it can read.
+	// RowEnvironment changes no hash of a row without an environment.
 	RowEnvironment RowFields = 1 << 7
 )
 

@@ -128,7 +128,7 @@ func isCatchAll(s string) bool {
 }
 
 // moreCatchAlls are the ends of further catch-alls, such as {proxy+}, <rest..>, <rest:path> and $rest<.+>.
-// A further spelling needs no version: a dialect can give its spans the route /*.
+// A further spelling needs no new operationsVersion: a dialect can give its spans the route /*.
 var moreCatchAlls = []string{"+}", "..>", ":path>", "<.+>", "(:any)", "$default"}
 
 // namedRest matches a placeholder for any text whose name says that it is more than one segment.

@@ -26,8 +26,8 @@ const (
 	busyVersions, busyWindow = 10, time.Minute
 	busyFailures             = 2
 
-	// A committer pauses after each write. Otherwise it would starve the changes that are not forwarded, including
-	// all those of earlier releases. The pause is pauseFactor times as long as the write.
+	// A committer pauses after each write. Otherwise it would starve the changes that are not forwarded.
+	// The pause is pauseFactor times as long as the write.
 	// A write that takes slowWrite was probably throttled, and all pauses then take committerPause, for slowFor.
 	pauseFactor        = 4
 	slowWrite, slowFor = 500 * time.Millisecond, time.Minute

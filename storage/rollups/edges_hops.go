@@ -11,7 +11,7 @@ import (
 )
 
 // This file counts the calls of which a hop between the caller and the callee leaves no parent and child: the hop's own span
-// never arrives, or the hop is a proxy whose callee has no span. Both exist from version 4 of the graph on.
+// never arrives, or the hop is a proxy whose callee has no span.
 
 // rowRange has the rows of one trace.
 type rowRange struct{ from, to int }

@@ -10,8 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
-// This file decides how a call has ended. Before version 4 of the graph, a span has only the outcome failed: by its
-// status, or as a SERVER span by its HTTP status.
+// This file decides how a call has ended.
 
 const (
 	// callOutcomes are the outcomes that a call can have, apart from ok.

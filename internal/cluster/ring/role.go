@@ -43,8 +43,7 @@ func (r Roles) Names() []string {
 // true of an ingester, which others need in order to write, or of a frontend, which still answers queries.
 func (r Roles) OnlyTakeSpans() bool { return r&Distributor != 0 && r&(Ingester|Frontend) == 0 }
 
-// hasRole reports whether the process has any of the given roles. A record without roles comes from an
-// older version, and is an ingester.
+// hasRole reports whether the process has any of the given roles. An instance without roles, as NewView may get, is an ingester.
 func (i *Instance) hasRole(r Roles) bool { return i.Roles&r != 0 || i.Roles == 0 && r&Ingester != 0 }
 
 // With returns the live, ACTIVE members that have any of the given roles, sorted by name.

@@ -31,8 +31,7 @@ type stored struct {
 	Format    int     `json:"format"`
 	Version   uint64  `json:"version"`
 	Ingesters []entry `json:"ingesters"`
-	// An older ingester that does not know Gone drops it when it updates the roster. Query results may
-	// then report departed ingesters as missing for a few more minutes.
+
 	Gone   []identity `json:"gone,omitempty"`
 	Absent []string   `json:"absent,omitempty"`
 }

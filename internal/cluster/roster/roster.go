@@ -44,17 +44,17 @@ type Entry struct {
 	Zone  string // its failure domain; empty means a zone of its own
 	State State
 	// Since is the roster version in which the ingester was lost, and LostAt is the approximate time in
-	// Unix seconds. Older versions drop LostAt, and it is then set again to a later time.
+	// Unix seconds. If a stored roster lacks LostAt, the next change sets it.
 	Since  uint64
 	LostAt int64
 	// Clear is the newest roster version for which the ingester has confirmed that nothing in its WAL
 	// names an ingester that was lost by then.
 	Clear uint64
-	// Reads holds the format versions that the ingester's latest process can read. An older release that
-	// updates the roster drops the versions that it does not know, until the ingester enters them again.
+	// Reads holds the format versions that the ingester's latest process can read. A process of 0.6.0
+	// that updates the roster drops Migrations, until the ingester enters it again.
 	Reads versions.Set
 	// Position is a position that the ingester's WAL has durably reached. A data directory whose WAL ends
-	// before it is an outdated copy. It is 0 if an older version has dropped the field.
+	// before it is an outdated copy. It is 0 if none is recorded.
 	Position uint64
 	// Forgotten means that an operator does not expect the ingester to return. See List.Absent.
 	Forgotten bool

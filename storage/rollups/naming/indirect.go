@@ -8,8 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/dialect"
 )
 
-// This file finds the peers that only a proxy's route or the connection string of a database names. Version 4 of the graph
-// is the first to read these.
+// This file finds the peers that only a proxy's route or the connection string of a database names.
 
 // Unnamed is the Upstream of a proxy that has passed a call on, but does not say to whom.
 const Unnamed = "*"
