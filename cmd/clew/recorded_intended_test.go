@@ -14,10 +14,19 @@ var intendedBreaks = map[string]string{
 	"flag clew verify --query":    "each flag has one spelling, which the help shows",
 	"flag clew verify --tls":      "each flag has one spelling, which the help shows",
 
+	"command clew check-rollback":            "going back after an upgrade means restoring a backup, which needs no check",
+	"flag clew check-rollback --config":      "the command is gone",
+	"flag clew check-rollback --data-dir":    "the command is gone",
+	"flag clew check-rollback --listen-host": "the command is gone",
+	"flag clew check-rollback --output":      "the command is gone",
+	"flag clew check-rollback --set":         "the command is gone",
+	"flag clew check-rollback --target":      "the command is gone",
+
 	"chart value .networkPolicy.enabled": "with the gateway, no pod can go around the login",
 	"chart value .distributor":           "it has publishWithoutLogin, so that no receiver is published by accident",
 	"chart value .frontend":              "it has publishWithoutLogin, so that no traces are published by accident",
 
+	"key compactor.upgrade_rate_bytes":         "old blocks, which queries must scan, are rewritten in hours instead of days",
 	"key frontend.zipkin_cors_allowed_origins": "the pages of other sites can no longer read all traces",
 }
 
@@ -26,6 +35,7 @@ var intendedDifferences = []intendedDifference{
 	{`^GET /api/clew/usage`, `changed \.body\.savings\[\d\]\.config`, `logs:\\n    mode: enabled`, "following the advice costs no text of log records"},
 	{request: `/sampling\b`, what: `changed \.body\.probabilisticSampling\.samplingRate`, values: `^0\.001 to 1$`, reason: "clients keep every trace by default"},
 	{request: `/GetSamplingStrategy$`, what: `removed \.body\.2\[fca9f1d24d62503f\]|added \.body\.2\[000000000000f03f\]`, reason: "the same over gRPC, whose answer has the rate as a double"},
+	{request: `^GET /api/clew/errors `, what: `removed \.body\.groups\[\w+\]\.formerId`, reason: "a group has one ID"},
 }
 
 // unreleasedRoutes are the read routes that the previous release does not have.

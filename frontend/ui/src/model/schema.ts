@@ -3420,9 +3420,9 @@ export interface components {
             windows?: components["schemas"]["RulerWindow"][];
         };
         RulerOverview: {
-            /** @description `canCountRequests` is set if all frontends can evaluate a rule with `requests`. */
+            /** @description `canCountRequests` is always set, for a page of 0.6.0 that is still open: a rule may have `requests`. */
             canCountRequests?: boolean;
-            /** @description `canUseOutcomes` is set if all frontends can evaluate a query with span:outcome. */
+            /** @description `canUseOutcomes` is always set, for the same reason: a query may have span:outcome. */
             canUseOutcomes?: boolean;
             mayEdit: boolean;
             /** @description `notifies` is false if the tenant has neither an Alertmanager nor a receiver. */
