@@ -31,7 +31,7 @@ func (s *state) upgrade() {
 		if l.Kind == "" { // 0.4.0
 			l.Kind = kindOfOlderLack(l.Text)
 		}
-		if l.Text == olderOmittedEnvironments {
+		if l.Kind == findings.LackEnvironmentsOmitted && l.Text == olderOmittedEnvironments {
 			l.Text = omittedEnvironments.Brief
 		}
 	}
