@@ -36,7 +36,8 @@ type Config struct {
 	// keep or strip the prefix. Empty means no prefix.
 	BasePath string `yaml:"base_path"`
 	// MaxBodyBytes limits the size of a request body before decompression. If it is not set, it is raised
-	// to match distributor.max_request_bytes and frontend.max_upload_bytes.
+	// to match distributor.max_request_bytes and frontend.max_upload_bytes. Over gRPC, a separate gateway always
+	// allows distributor.max_request_bytes.
 	MaxBodyBytes setting.Bytes `yaml:"max_body_bytes" min:"1KiB" max:"1GiB"`
 	// TLS encrypts the client-facing ports. Without it, put a proxy that encrypts in front of the gateway.
 	TLS TLSConfig `yaml:"tls"`

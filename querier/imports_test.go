@@ -24,6 +24,8 @@ var redactionExceptions = map[string]string{
 	"frontend/clewapi/queries.go":                 "refuses a feature: the team's saved queries",
 	"frontend/errors.go":                          "refuses a feature: the text of internal errors, which do not all come from a querier",
 	"internal/engine/promeval/query.go":           "refuses a feature: the series of rules, which are computed from all namespaces",
+	"frontend/notify/api.go":                      "refuses a feature: receivers and mutes, which concern all namespaces",
+	"frontend/notify/deliveries.go":               "refuses a feature: where alerts go",
 	"frontend/ruler/api.go":                       "refuses a feature: the results of rules",
 	"frontend/ruler/series.go":                    "refuses a feature: the series of rules",
 	"frontend/analysis/differences/causes.go":     "refuses a feature: the claim that no attribute is a cause, if some were hidden",

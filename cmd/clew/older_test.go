@@ -2,6 +2,7 @@ package main
 
 import (
 	"archive/tar"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +11,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +18,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
@@ -103,7 +104,7 @@ func TestDataOfReleases(t *testing.T) {
 						t.Fatalf("flush: %d %s", code, body)
 					}
 					if rewrites {
-						awaitRewritten(t, api)
+						awaitRewritten(t, c.DataDir)
 						check()
 					}
 				})
@@ -112,13 +113,21 @@ func TestDataOfReleases(t *testing.T) {
 	}
 }
 
-// awaitRewritten waits until the compactor has brought the blocks of an earlier release to the newest format.
-func awaitRewritten(t *testing.T, api string) {
+// awaitRewritten waits until the compactor has brought all blocks to the newest format, by upgrades or by merges.
+func awaitRewritten(t *testing.T, dataDir string) {
 	t.Helper()
-	begun := regexp.MustCompile(`\nclew_compactor_upgraded_blocks_total [1-9]`)
-	testwait.Until(t, "the blocks are rewritten", func() bool {
-		_, metrics := fetch(t, api+"/metrics")
-		return begun.MatchString(metrics) && strings.Contains(metrics, "\nclew_compactor_outdated_blocks 0\n")
+	testwait.NoError(t, "the blocks are rewritten", func() error {
+		lists, err := inspected[inspect.ManifestsReport](t, "manifest", "--data-dir", dataDir)
+		for _, l := range lists {
+			for _, b := range l.Blocks {
+				var meta struct{ Format int }
+				text, _ := os.ReadFile(filepath.Join(dataDir, "store", string(l.Tenant), "blocks", b.Block.String(), block.MetaObject))
+				if err := json.Unmarshal(text, &meta); err != nil || meta.Format != block.FormatVersion() {
+					return fmt.Errorf("block %s of tenant %s has the format %d", b.Block, l.Tenant, meta.Format)
+				}
+			}
+		}
+		return err
 	})
 }
 

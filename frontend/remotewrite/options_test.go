@@ -266,12 +266,11 @@ func TestEnvironmentsThatMove(t *testing.T) {
 	})
 }
 
-// TestNewRulesOfTheGraph upgrades the queriers before or after the process that counts. They now find half as
+// TestNewRulesOfTheGraph gives the queriers another table of dialects. They now find half as
 // many calls on one edge, and the others on a new edge.
 func TestNewRulesOfTheGraph(t *testing.T) {
-	for _, c := range []struct{ old, restart bool }{{true, false}, {true, true}, {false, false}, {false, true}} {
+	for _, c := range []struct{ restart, noWatermark bool }{{false, false}, {true, false}, {true, true}} {
 		inBubble(t, "", func(w *world) {
-			w.old = c.old // otherwise they run 0.3.0
 			p := w.start(nil)
 			for range 130 {
 				w.add(edgeOf("web", "shop"), edgeOf("web", "shop"), span("op", time.Now()))
@@ -281,11 +280,11 @@ func TestNewRulesOfTheGraph(t *testing.T) {
 			if c.restart {
 				p.kill()
 			}
-			if c.restart && c.old {
+			if c.noWatermark {
 				w.restore(string(tenant.Single)+"/"+WatermarkFolder, nil) // as bf2859b0 leaves it
 			}
 			w.change(func() {
-				w.old, w.rules = false, "2/1/1"
+				w.rules = "4.70000/1/1"
 				for i := 0; i < len(w.calls); i += 3 {
 					w.calls[i].key.Server.Name = "queue"
 				}

@@ -49,9 +49,8 @@ type source struct {
 	uncached int
 	// mostSeries is how many series fit into Request.MaxBytes; 0: any number.
 	mostSeries, refusals int
-	// rules is Answer.Rules; empty: the defaults. An old querier has none.
+	// rules is Answer.Rules; empty: the defaults.
 	rules string
-	old   bool
 	// The edges of the minutes before outdatedUntil are outdated.
 	outdatedUntil rollups.Minute
 	// mostOperations is the number of operations of an answer above which the rest is folded; 0: any number.
@@ -82,9 +81,8 @@ func (s *source) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) 
 		return nil, &traceql.RequestError{Field: "end", Reason: "too long"}
 	}
 	a, points := &rollups.Answer{}, map[rollups.Key]map[rollups.Minute]*rollups.Point{}
-	if s.answers++; !s.old {
-		a.Rules = cmp.Or(s.rules, "1/1")
-	}
+	s.answers++
+	a.Rules = cmp.Or(s.rules, "1/1")
 	a.Completeness.Outdated = r.Subject == rollups.Edges && r.From < s.outdatedUntil
 	operations := map[string]bool{}
 	for _, c := range s.calls {

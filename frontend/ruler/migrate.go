@@ -70,7 +70,7 @@ func (w *worker) migrate(ctx context.Context, rules *tenantRules) error {
 		for _, rule := range list.Rules {
 			isChanged := func(old storedRule) bool { return old.ID == rule.ID && old.Revision != rule.Revision }
 			if list.Migrated && slices.ContainsFunc(rules.stored, isChanged) {
-				w.log.Warn("stored rule had a name of an earlier release, and now has the present one: check it", "id", rule.ID)
+				w.log.Warn("stored rule had a name of an earlier release, and now has the present one: check it", "id", rule.ID, "name", rule.Name)
 			}
 		}
 		if w.o.Notify != nil {

@@ -58,7 +58,7 @@ func (r *relay) readRequest(ctx context.Context, memory *reservation) (_ *reques
 	}
 	size := int(binary.BigEndian.Uint32(head[1:]))
 	if size > r.MaxRequestBytes {
-		return nil, status.Errorf(codes.ResourceExhausted, "the request has %d bytes, and the gateway takes %d: send smaller batches", size, r.MaxRequestBytes)
+		return nil, status.Errorf(codes.ResourceExhausted, "the request has %d bytes, and the gateway takes %d: send smaller batches, or raise gateway.max_body_bytes", size, r.MaxRequestBytes)
 	}
 	for read := 0; read < size; {
 		n := min(size-read, max(read, streamWindow)) // a size that a client only announces reserves little
