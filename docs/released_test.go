@@ -1,9 +1,9 @@
 package docs
 
 import (
-	"os"
-	"iter"
 	"fmt"
+	"iter"
+	"os"
 	"path"
 	"regexp"
 	"slices"

@@ -23,8 +23,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -426,7 +426,7 @@ func TestCostOfOperations(t *testing.T) {
 		b := &countingBatch{Batch: inner}
 		allocations := testing.AllocsPerRun(1, func() {
 			b.read = nil
-			if c, err := Operations(context.Background(), b); err != nil || c.Values() != 1 {
+			if c, err := Operations(NewContext(context.Background(), nil), b); err != nil || c.Values() != 1 {
 				t.Fatal(c, err)
 			}
 		})
