@@ -132,21 +132,24 @@ func TestEnvironmentsOracle(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	first := rng.IntN(len(namings))
 	for round := range effort.Rounds(t, 3, 9, 90) {
-		by, l := namings[(first+round)%len(namings)], lab.New(t)
-		shops := pushShops(l, rng, by, (round+round/3)%3)
-		api := newShopAPI(t, l, by.tenantsKey)
-		if by.tenantsKey == "" && rng.IntN(2) == 0 {
-			api = shopAPIOver(t, clusterOver(t, l), nil)
-		}
-		for _, s := range shops {
-			api.compareWithTenant(s)
-			api.checkStagesAndLag(s)
-		}
-		api.checkVersionsOfAll(shops)
-		broken, healthy := api.ask("all", "/api/clew/findings", shops[1].parameter())["findings"], api.ask("all", "/api/clew/findings", "production")["findings"]
-		if len(broken.([]any)) == 0 || len(healthy.([]any)) > 0 {
-			t.Errorf("findings of the broken environment: %v, of production: %v", broken, healthy)
-		}
+		// On the virtual clock, a busy machine cannot make the release checks of the versions time out.
+		lab.At(t, shopStart.Add(shopMinutes*time.Minute), func(t *testing.T) {
+			by, l := namings[(first+round)%len(namings)], lab.New(t)
+			shops := pushShops(l, rng, by, (round+round/3)%3)
+			api := newShopAPI(t, l, by.tenantsKey)
+			if by.tenantsKey == "" && rng.IntN(2) == 0 {
+				api = shopAPIOver(t, clusterOver(t, l), nil)
+			}
+			for _, s := range shops {
+				api.compareWithTenant(s)
+				api.checkStagesAndLag(s)
+			}
+			api.checkVersionsOfAll(shops)
+			broken, healthy := api.ask("all", "/api/clew/findings", shops[1].parameter())["findings"], api.ask("all", "/api/clew/findings", "production")["findings"]
+			if len(broken.([]any)) == 0 || len(healthy.([]any)) > 0 {
+				t.Errorf("findings of the broken environment: %v, of production: %v", broken, healthy)
+			}
+		})
 	}
 }
 
