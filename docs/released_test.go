@@ -37,8 +37,8 @@ func TestReleasedLinks(t *testing.T) {
 		for link := range linksInSource(t) {
 			links = append(links, link)
 		}
-		slices.Sort(links)
-		if err := os.WriteFile(releasedLinks, []byte(strings.Join(slices.Compact(links), "\n")+"\n"), 0o644); err != nil {
+		links = slices.Compact(slices.Sorted(slices.Values(links)))
+		if err := os.WriteFile(releasedLinks, []byte(strings.Join(links, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
