@@ -22,7 +22,8 @@
 //     ingesters for the spans that are in no block of that version (querier/snapshot).
 //   - Only the view decides which rows count. The view hides duplicates and deleted traces, and redacts attributes
 //     (querier/view).
-//   - A trace is evaluated on all of its spans, even if the trace continues after days (querier/split).
+//   - A trace is evaluated on all of its spans, even if the trace continues after days (querier/split), and even if
+//     they lie outside the query's time range (querier/view/straddling.go).
 //   - A cached result never goes stale, because its key has a digest of all its inputs (storage/cache).
 //   - Memory is bounded. All queries charge what they hold to one budget (internal/memory).
 //

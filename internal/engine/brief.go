@@ -22,7 +22,8 @@ type briefSpan struct {
 	trace, left uint32
 	duration    int64
 	weight      float64
-	// The first span of a trace has the total duration of its selected spans, and the number of all that have failed.
+	// The first span of a trace has the total duration of its selected spans, also of those outside the time range, and
+	// the number of all that have failed.
 	total  float64
 	errors uint32
 	status uint8
@@ -53,7 +54,11 @@ func (p *Program) Brief(ctx context.Context, b storage.Batch, candidates []uint3
 		return nil, err
 	}
 	defer r.End()
-	rows, err := p.Rows(r, nil)
+	inTime, err := p.selectable(r, nil)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := p.matchWhole(r, inTime)
 	if err != nil || !rows.Any() {
 		return nil, err
 	}
@@ -74,15 +79,17 @@ func (p *Program) Brief(ctx context.Context, b storage.Batch, candidates []uint3
 	var out Brief
 	err = r.EachTrace(rows, func(trace, from, to int) error {
 		k, _ := slices.BinarySearch(places, uint32(trace))
-		first := len(out)
+		first, total := len(out), 0.0
 		for row := scan.NextRow(rows, from); row >= 0 && row < to; row = scan.NextRow(rows, row+1) {
 			duration := read[1](row).N
-			if most == 0 || len(out)-first < most {
+			if inTime.Has(row) && (most == 0 || len(out)-first < most) {
 				out = append(out, briefSpan{trace: candidates[k], left: uint32(read[0](row).N), duration: duration, weight: weights.Of(row), status: uint8(read[2](row).N)})
 			}
-			out[first].total += float64(duration)
+			total += float64(duration)
 		}
-		out[first].errors = uint32(failed.CountRange(from, to))
+		if first < len(out) {
+			out[first].total, out[first].errors = total, uint32(failed.CountRange(from, to))
+		}
 		return nil
 	})
 	return slices.Clone(out), err

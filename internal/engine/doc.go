@@ -22,6 +22,8 @@
 //
 //   - The engine sees only storage.Batch, which holds whole traces with their span trees. Blocks, live columns and
 //     joined split traces all provide this interface, so a result cannot depend on where the spans are stored.
+//   - A time range hides no span from a pipeline. It only chooses which of the resulting spans are returned or counted
+//     (relatives.go).
 //   - Texts match as with Go's regexp. internal/engine/pattern only gets there faster.
 //   - No computation depends on order. Sums are exact (internal/engine/exactsum), and groups that exceed the memory are counted
 //     in further passes, by ranges of their hashes (internal/engine/metrics/passes.go). Otherwise a result would change from one

@@ -188,11 +188,6 @@ func exprDependsOnTrace(e traceql.FieldExpr) (depends bool) {
 	return depends
 }
 
-// RelatesSpans reports whether a span is selected depending on which other spans are, as with >> or count().
-func (p *Program) RelatesSpans() bool {
-	return !isPerSpan(p.parsed, func(traceql.FieldExpr) bool { return false })
-}
-
 // TrustRoots declares that every span that is a root in its batch is also a root of its whole trace. A
 // program that needs whole traces only to find roots then becomes PerSpan. Call it before any other use.
 func (p *Program) TrustRoots() { p.perSpan = isPerSpan(p.parsed, dependsOnMoreThanRoots) }

@@ -26,10 +26,12 @@ type Program struct {
 	text     string          // the pipeline's text, for pushdown
 	has      []*hasCondition
 	parsed   *traceql.Pipeline // nil for a Jaeger search
+	relates  bool              // a span is selected depending on which other spans are
+	returned *Program          // see Returned
 }
 
-// New compiles a pipeline. Its filters select only spans that start in within. An error names the part of
-// the pipeline that cannot be evaluated.
+// New compiles a pipeline. It judges whole traces, and returns only spans that start in within. An error names the
+// part of the pipeline that cannot be evaluated.
 func New(p *traceql.Pipeline, within storage.TimeRange) (*Program, error) {
 	stages, err := compilePipeline(p)
 	if err != nil {
@@ -51,7 +53,12 @@ func New(p *traceql.Pipeline, within storage.TimeRange) (*Program, error) {
 	for i := range fields {
 		shows = append(shows, scan.Reads(&fields[i])...)
 	}
-	return &Program{stages, match, mayMatch, wantedBy(mayMatch), isPerSpan(p, exprDependsOnTrace), fields, within, reads, shows, hintsOf(p), p.String(), hasOf(p), p}, nil
+	out := &Program{stages: stages, match: match, mayMatch: mayMatch, wanted: wantedBy(mayMatch), perSpan: isPerSpan(p, exprDependsOnTrace),
+		fields: fields, within: within, reads: reads, shows: shows, hints: hintsOf(p), text: p.String(), has: hasOf(p), parsed: p}
+	if isPerSpan(p, func(traceql.FieldExpr) bool { return false }) {
+		return out, nil
+	}
+	return out, out.relate()
 }
 
 // WithRange returns a copy of the program that selects the spans of another time range.
@@ -136,15 +143,13 @@ func (p *Program) rowsBeforeTime(r *scan.Scan, only storage.Bitmap) (storage.Bit
 		return rows, err
 	}
 	inTime, err := r.InTime(only, p.within)
-	for i := range inTime {
-		rows[i] &= inTime[i]
-	}
+	scan.Intersect(rows, inTime)
 	return rows, err
 }
 
 // MayMatch is like Match, but returns the traces that could match together with their spans in other
 // batches. For a trace that matches as a whole, at least one of the batches that hold its spans returns
-// it.
+// it. Returned describes the exception.
 func (p *Program) MayMatch(ctx context.Context, b storage.Batch, only storage.Bitmap) ([]uint32, error) {
 	if places, done, err := p.pushDownTraces(ctx, wire.MayMatch, b, only); done {
 		return places, err
@@ -155,6 +160,9 @@ func (p *Program) MayMatch(ctx context.Context, b storage.Batch, only storage.Bi
 	}
 	defer r.End()
 	in, err := p.selectable(r, only)
+	if err == nil && p.returned != nil {
+		in, err = p.withRelatives(r, in)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -199,8 +207,16 @@ func (p *Program) Rows(r *scan.Scan, only storage.Bitmap) (storage.Bitmap, error
 	if err != nil {
 		return nil, err
 	}
-	rows := r.Bitmap()
-	return rows, p.match.eval(r, in, rows)
+	if !p.relates {
+		rows := r.Bitmap()
+		return rows, p.match.eval(r, in, rows)
+	}
+	rows, err := p.matchWhole(r, in)
+	if err != nil {
+		return nil, err
+	}
+	scan.Intersect(rows, in)
+	return rows, nil
 }
 
 // RowsAmong adds to out the rows of in that the pipeline selects, whatever their times.

@@ -33,17 +33,22 @@ func (p *Program) Spansets(ctx context.Context, b storage.Batch, traces []uint32
 	for _, t := range traces {
 		only.Set(int(t))
 	}
-	in, err := r.InTime(only, p.within)
+	inTime, err := r.InTime(only, p.within)
 	if err != nil {
 		return nil, err
 	}
-	s := spansets{rows: in, attributes: true, ordered: true}
+	all, err := p.withRelatives(r, inTime)
+	if err != nil {
+		return nil, err
+	}
+	s := spansets{rows: all, attributes: true, ordered: true}
 	if err := p.stages.run(r, &s); err != nil {
 		return nil, err
 	}
 	if err := s.toList(r); err != nil {
 		return nil, err
 	}
+	s.keep(func(x *spanset) bool { x.retain(inTime); return len(x.rows) > 0 })
 	w, err := newSpanWriter(r, p.fields, s.order)
 	if err != nil {
 		return nil, err

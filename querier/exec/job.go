@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
@@ -47,6 +48,8 @@ type Job[A Aggregator[A]] struct {
 	// MayMatch returns those of some split traces that may matter once they are joined. Only
 	// view.Traces needs it.
 	MayMatch func(a A, ctx context.Context, b storage.Batch, traces storage.Bitmap) (storage.Bitmap, error)
+	// Programs are the pipelines that may relate spans. The job also joins the traces of view.Set.Straddling for them.
+	Programs []*engine.Program
 	// Rollup adds a view from its rollups. If ok is false it has added nothing, and the view is scanned.
 	Rollup func(ctx context.Context, to A, v view.View) (ok bool, err error)
 	// Summary, if not nil, returns what a view's summary contributes, with the view's weight. If it returns nil, the
@@ -222,6 +225,13 @@ func (j *Job[A]) round(ctx context.Context, sources []int32) error {
 	}
 	if err != nil {
 		return err
+	}
+	for _, p := range j.Programs {
+		list, err := s.Straddling(ctx, view.SourcesOf(views), p, nil)
+		if err != nil {
+			return err
+		}
+		j.seen.Split = append(j.seen.Split, list...)
 	}
 	return ctx.Err()
 }

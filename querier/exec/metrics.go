@@ -53,7 +53,7 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 		}
 	}
 	j := &Job[*metrics.Aggregator]{Set: s, Needs: m.Needs(), Unit: view.Traces, Sources: sources, Empty: m,
-		Observe: observeMetrics, MayMatch: (*metrics.Aggregator).MayMatch, Pushdown: pushDownMetrics}
+		Observe: observeMetrics, MayMatch: (*metrics.Aggregator).MayMatch, Programs: m.Programs(), Pushdown: pushDownMetrics}
 	j.KeepOpen = j.Needs.SomeSpans
 	j.Rollup = func(ctx context.Context, to *metrics.Aggregator, v view.View) (bool, error) {
 		return metricsFromRollup(ctx, j, to, v)

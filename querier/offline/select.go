@@ -138,6 +138,9 @@ func (s *selector) selectAll(ctx context.Context, set *view.Set) error {
 			})
 		})
 		if err = checked(set, err); err == nil {
+			candidates, err = s.addStraddling(ctx, candidates, i)
+		}
+		if err == nil {
 			err = s.selectSplit(ctx, candidates)
 		}
 		if err != nil {

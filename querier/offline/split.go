@@ -29,11 +29,23 @@ func (s *selector) addCandidates(ctx context.Context, list []split.Trace, source
 		return nil, err
 	}
 	for _, at := range maybe {
-		if _, handled := s.joined[rows.IDs[at]]; !handled && (s.only == nil || s.only[rows.IDs[at]]) {
-			list = append(list, split.TraceAt(rows, at, source))
+		if t := split.TraceAt(rows, at, source); s.isPending(&t) {
+			list = append(list, t)
 		}
 	}
 	return list, nil
+}
+
+// addStraddling is addCandidates for the traces of a source that may match because of spans outside the time range.
+func (s *selector) addStraddling(ctx context.Context, list []split.Trace, source int32) ([]split.Trace, error) {
+	more, err := s.set.Straddling(ctx, []int32{source}, s.program, s.isPending)
+	return append(list, more...), checked(s.set, err)
+}
+
+// isPending reports whether a split trace is asked for, and was not handled before.
+func (s *selector) isPending(t *split.Trace) bool {
+	_, handled := s.joined[t.ID]
+	return !handled && (s.only == nil || s.only[t.ID])
 }
 
 // selectSplit joins traces, a few at a time, and passes on their selected spans. It does not use Set.Join,

@@ -22,7 +22,7 @@ import (
 type Enumeration struct {
 	// IDs, if not nil, are the traces to look for, in ascending order. Otherwise a program selects them.
 	IDs []trace.ID
-	// Within is the time range in which the program selects spans.
+	// Within is the time range in which a trace must have a span that the program returns.
 	Within storage.TimeRange
 	// Overlapping, if not zero, keeps only the traces that overlap this time range.
 	Overlapping storage.TimeRange
@@ -94,7 +94,7 @@ func Enumerate(ctx context.Context, set *view.Set, e *Enumeration, program *engi
 		blocks = blocks[len(group):]
 		unfiltered, err := filter.Skip(ctx, slices.Clone(group), len(group))
 		if err == nil {
-			err = n.search(ctx, unfiltered)
+			err = n.search(ctx, unfiltered, group)
 		}
 		if err != nil {
 			return nil, err
@@ -111,7 +111,7 @@ func Enumerate(ctx context.Context, set *view.Set, e *Enumeration, program *engi
 		}
 	}
 	if out.Last = len(blocks) == 0; out.Last || e.LiveAnyway {
-		if err := n.search(ctx, live); err != nil {
+		if err := n.search(ctx, live, live); err != nil {
 			return nil, err
 		}
 		live = nil
@@ -147,9 +147,16 @@ func (n *enumerator) missing() (all []storage.FailedSource, live bool) {
 	return all, len(all) > blocks
 }
 
-// search reports the matches in some sources.
-func (n *enumerator) search(ctx context.Context, sources []int32) error {
-	if n.unsettled = false; len(sources) == 0 {
+// search reports the matches in a group of sources, of which the value filter has left some.
+func (n *enumerator) search(ctx context.Context, sources, group []int32) (err error) {
+	n.unsettled = false
+	var straddling []split.Trace
+	if n.columns != nil {
+		if straddling, err = n.set.Straddling(ctx, group, n.columns.program, nil); err != nil {
+			return err
+		}
+	}
+	if len(sources)+len(straddling) == 0 {
 		return nil
 	}
 	if n.columns == nil {
@@ -162,7 +169,7 @@ func (n *enumerator) search(ctx context.Context, sources []int32) error {
 	}
 	unsure := make([][]split.Trace, len(sources))
 	reading, _ := snapshot.RowGroupsEach(ctx, len(sources))
-	err := n.set.Read(reading, sources, func(step context.Context, k int, _ storage.Source) (err error) {
+	err = n.set.Read(reading, sources, func(step context.Context, k int, _ storage.Source) (err error) {
 		v := n.set.View(sources[k])
 		if n.columns != nil {
 			unsure[k], err = n.searchColumns(step, v, func(ids []trace.ID) { n.report(ctx, ids) })
@@ -173,7 +180,7 @@ func (n *enumerator) search(ctx context.Context, sources []int32) error {
 		return err
 	})
 	if err == nil && n.foundErr == nil {
-		err = n.verify(ctx, slices.Concat(unsure...))
+		err = n.verify(ctx, append(slices.Concat(unsure...), straddling...))
 	}
 	if n.foundErr != nil {
 		return n.foundErr

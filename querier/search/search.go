@@ -6,6 +6,7 @@
 //	nextRound  chooses the sources to read next, newest first
 //	Skip       drops the blocks whose value filter rules out a match
 //	readRound  finds the newest matches in them, with a finder
+//	straddling adds the traces that may match because of spans outside the time range
 //	verify     locates the other fragments of those traces, asks the finder again where that
 //	           matters, and keeps the newest
 package search
@@ -18,6 +19,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/internal/ctxsort"
+	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
@@ -38,7 +40,8 @@ type search struct {
 	// in the answer.
 	thinOut func(ctx context.Context, sources []int32, found [][]split.Trace) error
 
-	only *traceql.TraceFilter // may be nil
+	only    *traceql.TraceFilter // may be nil
+	program *engine.Program      // nil unless the query is in TraceQL
 
 	asked     map[int32]*asked
 	verified  map[trace.ID]bool // traces that were judged on all of their fragments
@@ -95,23 +98,23 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 			break
 		}
 		round := unread[:s.nextRound(ctx, unread, width)]
-		left, err := s.filter.Skip(ctx, unread, len(round))
+		skipped := len(s.filter.Skipped())
+		left, err := s.filter.Skip(ctx, slices.Clone(unread), len(round))
 		if err != nil {
 			return nil, err
 		}
 		if len(left) < len(unread) {
-			unread = left
-			continue
+			round = nil
+		} else {
+			tried, width = tried+set.SpansInBlocks(round), 2*width
+			if err := set.CheckSearch(tried, total); err != nil {
+				return nil, err
+			}
 		}
-		tried += set.SpansInBlocks(round)
-		if err := set.CheckSearch(tried, total); err != nil {
-			return nil, err
-		}
-		width *= 2
-		found, err := s.readRound(ctx, round)
+		found, err := s.readRound(ctx, round, s.filter.Skipped()[skipped:])
 		if over := new(snapshot.ReadLimitError); errors.As(err, &over) {
 			s.truncate(over, unread)
-			set.Completeness.SourcesPruned += len(unread) - len(round)
+			set.Completeness.SourcesPruned += len(left) - len(round)
 			break
 		} else if err != nil {
 			return nil, err
@@ -129,7 +132,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 		// A source is asked again if it left out matches that could be among the newest, because
 		// those that it returned turned out to start earlier.
 		again := slices.DeleteFunc(slices.Clone(round), func(i int32) bool { return !s.asked[i].more || !s.newest.wants(s.asked[i].oldest) })
-		unread = append(again, unread[len(round):]...)
+		unread = append(again, left[len(round):]...)
 	}
 	if err := s.verify(ctx, pending); err != nil {
 		return nil, err
@@ -181,8 +184,39 @@ func (s *search) nextRound(ctx context.Context, unread []int32, width int) int {
 	return most
 }
 
-// readRound finds the matches in some sources, concurrently.
-func (s *search) readRound(ctx context.Context, sources []int32) ([]split.Trace, error) {
+// readRound finds the matches in some sources, and the straddling traces of those and of some that were skipped.
+func (s *search) readRound(ctx context.Context, sources, skipped []int32) (found []split.Trace, err error) {
+	if len(sources) > 0 {
+		if found, err = s.readMatches(ctx, sources); err != nil {
+			return nil, err
+		}
+	}
+	more, err := s.straddling(ctx, slices.Concat(sources, skipped))
+	return append(found, more...), err
+}
+
+// straddling is readMatches for the traces of view.Set.Straddling.
+func (s *search) straddling(ctx context.Context, sources []int32) ([]split.Trace, error) {
+	if s.program == nil {
+		return nil, nil
+	}
+	list, err := s.set.Straddling(ctx, sources, s.program, func(t *split.Trace) bool {
+		return s.newest.wants(t.Start) && !s.verified[t.ID] && s.only.Has(&t.ID)
+	})
+	if err != nil || len(list) == 0 || s.thinOut == nil {
+		return list, err
+	}
+	var in split.BySource
+	for k := range list {
+		in.Add(list[k].Found, k)
+	}
+	found := [][]split.Trace{list}
+	err = s.thinOut(ctx, in.Sources, found)
+	return found[0], err
+}
+
+// readMatches finds the matches in some sources, concurrently.
+func (s *search) readMatches(ctx context.Context, sources []int32) ([]split.Trace, error) {
 	if err := s.finder.prepare(ctx, sources); err != nil {
 		return nil, err
 	}

@@ -22,7 +22,6 @@ type traceSearch struct {
 	search
 	req     *traceql.SearchRequest
 	within  storage.TimeRange
-	program *engine.Program
 	columns *columnFinder
 }
 
@@ -39,7 +38,7 @@ func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, pro
 	if plan.Build(plan.Needs{}, nil, set.Rules).SkipShortTraces {
 		columns.floor = &durationFloor{set: set, least: program.MinTraceDuration()}
 	}
-	s := &traceSearch{search{set: set, finder: columns, only: req.Only, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, program, columns}
+	s := &traceSearch{search{set: set, finder: columns, only: req.Only, program: program, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, columns}
 	out, find := &traceql.SearchAnswer{}, s.findNewest
 	if req.Query.Pipeline.Order() != nil {
 		find = s.findInOrder

@@ -46,6 +46,10 @@ type bySource struct {
 	digests     map[int32]cache.Digest
 	sharersOnce sync.Once
 	sharers     map[int32]bool // the sources that have a split trace
+
+	// continuing has the sources for which AnyContinuesOutside holds with the time range continuingOutside.
+	continuing        map[int32]bool
+	continuingOutside storage.TimeRange
 }
 
 // index knows the traces that several parts of indexed blocks have. See traceindex.Table.

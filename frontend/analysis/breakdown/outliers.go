@@ -35,6 +35,8 @@ func (j *job) addOutliers(ctx context.Context, s *sample) error {
 	if err := j.fill(ctx, long, surplus*s.shareOfOutliers(bound, limits)); err != nil {
 		return err
 	}
+	// The sum includes the requests outside the time range. A trace that is short without them belongs to the uniform sample.
+	long.traces = slices.DeleteFunc(long.traces, func(t listedTrace) bool { return t.requests != nil && t.duration() <= bound })
 	if len(long.traces) == 0 { // there are none, or the first is too large for these limits
 		return nil
 	}

@@ -54,9 +54,6 @@ type metricsQuery struct {
 	forSource  bool
 	needed     int    // how many of the first points the query needs
 	inOnePoint uint64 // a span's start time if all spans fall into one point; otherwise 0
-	// related is the range of start times from which filters select, if the counts depend on it; see
-	// relatesSpans.
-	related storage.TimeRange
 
 	// These fields are for pushdown.
 	request    *traceql.MetricsRequest
@@ -229,6 +226,14 @@ func (m *Aggregator) MayMatch(ctx context.Context, b storage.Batch, only storage
 		}
 	}
 	return out, nil
+}
+
+// Programs returns the compiled spanset pipelines of the query.
+func (m *Aggregator) Programs() (list []*engine.Program) {
+	for _, p := range m.query.pipelines {
+		list = append(list, p.program)
+	}
+	return list
 }
 
 // Columns returns the columns that the query may read.

@@ -22,12 +22,6 @@ var ErrPartialTooLarge = errors.New("a partial aggregate is too large to cache")
 // IsCompare reports whether the query is a compare(), which has no partial aggregates.
 func (m *Aggregator) IsCompare() bool { return m.query.compares }
 
-// relatesSpans reports whether a span counts depending on which other spans are selected, as with >> or
-// count(). Filters select only spans in the query's time range, so every point then depends on that range.
-func (q *metricsQuery) relatesSpans() bool {
-	return slices.ContainsFunc(q.pipelines, func(p *metricsPipeline) bool { return p.program.RelatesSpans() })
-}
-
 // PartialKey identifies the query for caching. Queries with the same key and the same PartialStep can
 // share a Partial.
 func (m *Aggregator) PartialKey() string {
@@ -53,19 +47,16 @@ func (m *Aggregator) PartialKey() string {
 func (m *Aggregator) ForSource(b *storage.Bounds, maxBytes int64) *Aggregator {
 	all := m.query
 	steps, within := all.steps, all.within()
-	seen := storage.TimeRange{Start: max(b.MinStart, within.Start), End: min(b.MaxStart, within.End-1) + 1}
-	first, _ := steps.Of(seen.Start)
-	last, _ := steps.Of(seen.End - 1)
+	first, _ := steps.Of(max(b.MinStart, within.Start))
+	last, _ := steps.Of(min(b.MaxStart, within.End-1))
 	// If the source extends past the end of the range, a refreshed query will need more of it. Some extra
 	// points are counted now, so that not every refresh counts the whole source again.
-	extra, related := 0, storage.TimeRange{}
-	if all.relatesSpans() {
-		related = seen
-	} else if b.MaxStart >= within.End {
+	extra := 0
+	if b.MaxStart >= within.End {
 		extra = int(min((b.MaxStart-within.End)/steps.Step+1, uint64(steps.Points/8)))
 	}
 	out := m.forPoints(traceql.Steps{First: steps.First + uint64(first)*steps.Step, Step: steps.Step, Points: last - first + 1 + extra}, maxBytes)
-	out.query.needed, out.query.related = last-first+1, related
+	out.query.needed = last - first + 1
 	if first == last && b.MinStart >= within.Start && b.MaxStart < within.End {
 		out.query.inOnePoint = b.MinStart
 	}
@@ -100,8 +91,7 @@ func (m *Aggregator) PartialStep() uint64 {
 // once they have been read. It is safe for concurrent use.
 type Partial struct {
 	steps      traceql.Steps
-	inOnePoint uint64            // as in metricsQuery
-	related    storage.TimeRange // as in metricsQuery
+	inOnePoint uint64 // as in metricsQuery
 	counters   []*partialCounter
 	bytes      int64
 }
@@ -138,7 +128,7 @@ func (m *Aggregator) ReadExemplars(ctx context.Context) (all bool, err error) {
 // Partial returns the counts of m, which must come from ForSource and must not be used again. numberOf
 // returns the index of a batch in its source. It may be nil after ReadExemplars.
 func (m *Aggregator) Partial(numberOf func(storage.Batch) int) *Partial {
-	out := &Partial{steps: m.query.steps, inOnePoint: m.query.inOnePoint, related: m.query.related}
+	out := &Partial{steps: m.query.steps, inOnePoint: m.query.inOnePoint}
 	for i := range m.counts {
 		t := m.counts[i].(*seriesCounter)
 		c := &partialCounter{counts: t.counts}
@@ -171,9 +161,6 @@ func (c *Partial) Bytes() int64 {
 // Covers reports whether the Partial has all points that m needs. m must come from ForSource for the same
 // source, and have the same key and step.
 func (c *Partial) Covers(m *Aggregator) bool {
-	if c.related != m.query.related {
-		return false
-	}
 	if c.inOnePoint != 0 || m.query.inOnePoint != 0 {
 		return c.inOnePoint == m.query.inOnePoint
 	}

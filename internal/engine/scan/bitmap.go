@@ -13,6 +13,13 @@ func Union(dst, b storage.Bitmap) {
 	}
 }
 
+// Intersect removes from dst the rows that b lacks.
+func Intersect(dst, b storage.Bitmap) {
+	for i, w := range b {
+		dst[i] &= w
+	}
+}
+
 // Subtract removes the rows of b from dst.
 func Subtract(dst, b storage.Bitmap) {
 	for i, w := range b {

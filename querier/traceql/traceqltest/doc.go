@@ -8,9 +8,8 @@
 // # Spans
 //
 // The data is a set: a span that arrived more than once counts once. Trees are built as trace.Linker
-// builds them, from all spans of a trace. The time range of a request only limits which spans can be
-// selected, namely those that start in [Start, End). Parents, ancestors, the root and the trace duration
-// are determined from all spans.
+// builds them, from all spans of a trace. A pipeline is evaluated on all of them too. The time range of a
+// request then chooses which of the resulting spans are returned or counted, namely those that start in [Start, End).
 //
 // # Fields
 //
@@ -56,8 +55,8 @@
 //
 // # Spansets
 //
-// A pipeline begins with one spanset, which holds the spans that can be selected. A spanset that becomes
-// empty is dropped. A trace matches if any spanset remains.
+// A pipeline begins with one spanset, which holds all spans of the trace. A spanset that becomes empty is dropped, also
+// when the time range is applied at the end. A trace matches if any spanset remains.
 //
 //   - Selecting spans keeps the attributes of the spanset. In A op B, both sides are evaluated on the same
 //     spanset. The output of a pipeline in parentheses counts as one set of spans, without attributes.

@@ -78,19 +78,11 @@ func compareValues(a, b traceql.Value) int {
 func (d *Data) selected(p *traceql.Pipeline, steps traceql.Steps) map[*span]int {
 	points := map[*span]int{}
 	for _, t := range d.traces {
-		var in []*span
-		for _, s := range t.spans {
+		for _, s := range union(run(p.Stages, []spanset{{spans: slices.Clone(t.spans)}})) {
 			for i := range steps.Points {
 				if at := steps.First + uint64(i)*steps.Step; s.start <= at && s.start+steps.Step > at && s.start+steps.Step > s.start {
-					in = append(in, s)
 					points[s] = i
 				}
-			}
-		}
-		left := union(run(p.Stages, []spanset{{spans: in}}))
-		for _, s := range in {
-			if !slices.Contains(left, s) {
-				delete(points, s)
 			}
 		}
 	}

@@ -18,16 +18,14 @@ func (d *Data) Search(r *traceql.SearchRequest) *traceql.SearchAnswer {
 	fields := fieldsOf(stages)
 	a := &traceql.SearchAnswer{}
 	for _, t := range d.traces {
-		var in []*span
-		for _, s := range t.spans {
-			if s.start >= r.Start && (r.End == 0 || s.start < r.End) {
-				in = append(in, s)
-			}
-		}
-		byStart(in)
+		all := slices.Clone(t.spans)
+		byStart(all)
 		m := traceql.TraceMatch{Summary: t.summary}
-		for _, set := range run(stages, []spanset{{spans: in}}) {
-			m.Spansets = append(m.Spansets, set.answer(fields, r.SpansPerSpanset))
+		for _, set := range run(stages, []spanset{{spans: all}}) {
+			set.spans = slices.DeleteFunc(slices.Clone(set.spans), func(s *span) bool { return s.start < r.Start || r.End != 0 && s.start >= r.End })
+			if len(set.spans) > 0 {
+				m.Spansets = append(m.Spansets, set.answer(fields, r.SpansPerSpanset))
+			}
 		}
 		if len(m.Spansets) > 0 && (r.After == nil || compareKeys(order, keyOfTrace(order, &m), *r.After) > 0) {
 			a.Traces = append(a.Traces, m)

@@ -1,0 +1,59 @@
+package split
+
+import (
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/storage"
+)
+
+// AnyOutside reports whether the snapshot may have spans that start outside a time range. It does not need Find.
+func (f *Finder) AnyOutside(within storage.TimeRange) bool {
+	for _, e := range f.s.Entries() {
+		for _, b := range [...]storage.Bounds{snapshot.BoundsOf(&e.Normal), snapshot.BoundsOf(&e.OutOfWindow)} {
+			if b.Traces > 0 && snapshot.Crosses(&b, within) {
+				return true
+			}
+		}
+	}
+	for _, i := range f.s.Live() {
+		if f.hasOutside(i, within) {
+			return true
+		}
+	}
+	return false
+}
+
+func (f *Finder) hasOutside(source int32, within storage.TimeRange) bool {
+	return snapshot.Crosses(&f.s.Sources[source].Bounds, within)
+}
+
+// ContinuesOutside reports whether a trace of one source is also in another that has spans outside a time range. It is
+// safe for concurrent use.
+func (f *Finder) ContinuesOutside(hash uint64, source int32, within storage.TimeRange) (yes bool) {
+	f.EachSource(hash, func(other int32) { yes = yes || other != source && f.hasOutside(other, within) })
+	return yes
+}
+
+// AnyContinuesOutside reports whether ContinuesOutside holds for some trace of a source.
+func (f *Finder) AnyContinuesOutside(source int32, within storage.TimeRange) bool {
+	if f.continuing == nil || f.continuingOutside != within {
+		f.findContinuing(within)
+	}
+	return f.continuing[source]
+}
+
+func (f *Finder) findContinuing(within storage.TimeRange) {
+	f.continuing, f.continuingOutside = map[int32]bool{}, within
+	f.EachOverlap(func(sources []int32, _ []uint64) {
+		outside := 0
+		for _, i := range sources {
+			if f.hasOutside(i, within) {
+				outside++
+			}
+		}
+		for _, i := range sources {
+			if outside > 1 || outside == 1 && !f.hasOutside(i, within) {
+				f.continuing[i] = true
+			}
+		}
+	})
+}

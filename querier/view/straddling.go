@@ -1,0 +1,123 @@
+package view
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/internal/engine"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
+)
+
+// A query joins a split trace if a fragment in its time range satisfies the query's most selective condition. In
+// `{ rare } >> { }`, the rare span may also lie in a fragment outside the range, which the query does not scan. Only a
+// trace that straddles an end of the range has such a fragment, so these few traces are found by the spans that the query
+// returns. They depend on the range, and are therefore no part of what is cached for a source.
+
+// StraddlingStep is what explain calls the search for those traces in one source.
+const StraddlingStep = "find traces that leave the time range"
+
+// Straddling returns the split traces that have spans outside the time range of a program, and that it may return a span
+// of in some sources. They are Unsure, and not located. wanted may be nil. The pass must be
+// over Traces, unless program.Returned is nil.
+func (s *Set) Straddling(ctx context.Context, sources []int32, program *engine.Program, wanted func(*split.Trace) bool) (list []split.Trace, err error) {
+	returned, within := program.Returned(), program.Range()
+	if returned == nil || len(sources) == 0 || !s.Split.AnyOutside(within) {
+		return nil, nil
+	}
+	for round := range slices.Chunk(sources, s.Concurrency) {
+		if err := s.Split.Find(ctx, round); err != nil {
+			return nil, err
+		}
+		round = slices.DeleteFunc(s.Working(round), func(i int32) bool { return !s.Split.AnyContinuesOutside(i, within) })
+		found := make([][]split.Trace, len(round))
+		err := s.Read(ctx, round, func(ctx context.Context, k int, _ storage.Source) (err error) {
+			found[k], err = s.View(round[k]).continuedOutside(ctx, returned)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		some := slices.DeleteFunc(slices.Concat(found...), func(t split.Trace) bool { return wanted != nil && !wanted(&t) })
+		if some, err = s.keepStraddling(ctx, some, within); err != nil {
+			return nil, err
+		}
+		list = append(list, some...)
+	}
+	return list, nil
+}
+
+// continuedOutside returns the traces of a view that a program may match, and for which split.Finder.ContinuesOutside holds.
+func (v View) continuedOutside(ctx context.Context, p *engine.Program) (list []split.Trace, err error) {
+	batches, err := v.BatchesWhere(ctx, func(_ int, b storage.Batch) ([]uint32, bool) { return nil, !p.Excludes(ctx, b) })
+	if err != nil {
+		return nil, err
+	}
+	for n := range batches {
+		if batches[n].Split, err = v.splitOutside(ctx, &batches[n], p.Range()); err != nil {
+			return nil, err
+		}
+	}
+	batches = slices.DeleteFunc(batches, func(b Batch) bool { return !b.Split.Any() })
+	err = v.set.Step(ctx, StraddlingStep, v.Name(), func(ctx context.Context, _ *traceql.PlanStep) error {
+		prefetch := snapshot.NewPrefetch(SpansOf(batches), func(_ context.Context, n int) []storage.Field { return p.ReadsIn(batches[n].Spans) }).Start(ctx)
+		for n, b := range batches {
+			err := v.set.ReadBatch(ctx, prefetch, n, p.Bytes(b.Spans), func(ctx context.Context) error {
+				places, err := p.MayMatch(ctx, b.Spans, b.Split)
+				if err != nil || len(places) == 0 {
+					return err
+				}
+				rows, err := b.Spans.Traces(ctx)
+				for k := 0; k < len(places) && err == nil; k++ {
+					list = append(list, split.TraceAt(rows, places[k], v.Source))
+				}
+				return err
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return list, err
+}
+
+// splitOutside returns the traces of a batch for which split.Finder.ContinuesOutside holds, or nil.
+func (v View) splitOutside(ctx context.Context, b *Batch, within storage.TimeRange) (storage.Bitmap, error) {
+	if b.Split == nil {
+		return nil, nil
+	}
+	t, err := storage.TraceIDsOf(ctx, b.Spans)
+	if err != nil {
+		return nil, err
+	}
+	out := storage.NewBitmap(len(t.IDs))
+	for at := range b.Split.Each {
+		if v.set.Split.ContinuesOutside(traceindex.Hash(&t.IDs[at]), v.Source, within) {
+			out.Set(at)
+		}
+	}
+	return out, ctx.Err()
+}
+
+// keepStraddling drops the traces that lie within a time range with all of their fragments, which the sources' indexes
+// show. It marks the others as Unsure.
+func (s *Set) keepStraddling(ctx context.Context, list []split.Trace, within storage.TimeRange) (kept []split.Trace, err error) {
+	if list, err = split.Distinct(ctx, list); err != nil {
+		return nil, err
+	}
+	located := slices.Clone(list)
+	if err := s.Split.Locate(ctx, located); err != nil {
+		return nil, err
+	}
+	for k, t := range list {
+		if snapshot.Crosses(&storage.Bounds{MinStart: located[k].Start, MaxStart: located[k].End}, within) {
+			t.Unsure = true
+			kept = append(kept, t)
+		}
+	}
+	return kept, nil
+}
