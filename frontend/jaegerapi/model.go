@@ -172,8 +172,8 @@ func (e encoder) warnings(list ...string) {
 	e.strings(list)
 }
 
-// references calls add for the parent first, then for the links. It reports whether a link without a trace
-// ID was left out.
+// references calls add for the parent first, then for the links that do not repeat it. It reports whether a link without
+// a trace ID was left out.
 func (s *span) references(own trace.ID, raw bool, add func(child bool, to pcommon.TraceID, id pcommon.SpanID)) (dropped bool) {
 	if !s.Parent.IsZero() {
 		add(true, pcommon.TraceID(own), pcommon.SpanID(s.Parent))
@@ -183,8 +183,11 @@ func (s *span) references(own trace.ID, raw bool, add func(child bool, to pcommo
 			dropped = true
 			continue
 		}
-		v, ok := l.Attributes().Get("opentracing.ref_type")
-		add(ok && v.AsString() == "child_of", l.TraceID(), l.SpanID())
+		isChild := trace.IsChildOf(l)
+		namesParent := !s.Parent.IsZero() && trace.ID(l.TraceID()) == own && trace.SpanID(l.SpanID()) == s.Parent
+		if !isChild || !namesParent {
+			add(isChild, l.TraceID(), l.SpanID())
+		}
 	}
 	return dropped
 }

@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend/jsonenc"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -20,6 +21,18 @@ func render(t *trace.Trace, raw bool) []byte {
 	e.trace(t, raw, "")
 	e.Close()
 	return b.Bytes()
+}
+
+func TestParentInLinkIsOneReference(t *testing.T) {
+	for _, named := range []uint64{0, 7} {
+		batch := spans.New()
+		spans.ChildOf(batch.Add(spans.Span{Trace: spans.TraceID(1), ID: spans.ID(2), Parent: spans.ID(named)}), spans.ID(7))
+		for _, raw := range []bool{false, true} {
+			if got := render(batch.Assemble()[0], raw); bytes.Count(got, []byte("refType")) != 1 || !bytes.Contains(got, []byte("CHILD_OF")) {
+				t.Errorf("want one reference to the parent: %s", got)
+			}
+		}
+	}
 }
 
 func TestSkewOf(t *testing.T) {

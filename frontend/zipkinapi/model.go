@@ -91,9 +91,9 @@ func (e encoder) span(s *zipkin.SpanModel, own *trace.Span) {
 	e.Str(s.TraceID.String())
 	e.Key("id")
 	e.Str(s.ID.String())
-	if s.ParentID != nil {
+	if !own.Parent.IsZero() {
 		e.Key("parentId")
-		e.Str(s.ParentID.String())
+		e.Hex(own.Parent[:])
 	}
 	if s.Kind != zipkin.Undetermined {
 		e.Key("kind")

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -381,5 +382,14 @@ func TestTenantsAndErrors(t *testing.T) {
 	e.Err = &traceql.RequestError{Field: "q", Reason: "too much"}
 	if w := ft.Get(handler(e, frontend.Options{}), "/api/v2/traces"); w.Code != 400 || !strings.Contains(w.Body.String(), "too much") {
 		t.Errorf("beyond a limit: %d %s", w.Code, w.Body)
+	}
+}
+
+func TestParentInLink(t *testing.T) {
+	batch := spans.New()
+	spans.ChildOf(batch.Add(spans.Span{Trace: spans.TraceID(1), ID: spans.ID(2), Service: "stock"}), spans.ID(7))
+	h := handler(newEngine(t, batch.Assemble()...), frontend.Options{})
+	if got := get[[]map[string]any](t, h, "/api/v2/trace/0000000000000001"); got[0]["parentId"] != "0000000000000007" {
+		t.Errorf("got %v, want the parent 7", got)
 	}
 }

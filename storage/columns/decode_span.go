@@ -194,12 +194,26 @@ func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 		r.Op = s.op(res, nameIdx, kind)
 	}
 	if len(d.extra) > 0 {
+		if r.Parent.IsZero() {
+			r.Parent, d.extra = withLinkedParent(id, d.extra)
+		}
 		r.Extra = s.blobs.put(d.extra)
 	}
 	s.lookUpTrace(&id)
 	s.nrows++
 	d.result.Spans++
 	return ""
+}
+
+// withLinkedParent returns the parent ID that a link among the extra fields of a span names. If there is one, it adds an
+// empty parent_span_id to them. That field follows Row.Parent when the span is emitted, and the last occurrence counts,
+// so the span reads as it was sent.
+func withLinkedParent(id trace.ID, extra []byte) (trace.SpanID, []byte) {
+	parent := trace.LinkedParent(id, extra)
+	if !parent.IsZero() {
+		extra = append(extra, tagParent, 0)
+	}
+	return parent, extra
 }
 
 // usualHead is the fast path for a span that begins with its IDs and name in field order. It returns the

@@ -21,7 +21,7 @@ import (
 func SpanFacts(s ptrace.Span, scope pcommon.InstrumentationScope, res pcommon.Resource) Facts {
 	service := trace.ServiceName(res.Attributes())
 	get := ConventionalSpan(s, scope, res)
-	first := signOfKind(int32(get(kindField).Num)) | isParentless.when(s.ParentSpanID().IsEmpty())
+	first := signOfKind(int32(get(kindField).Num)) | isParentless.when(trace.ParentOf(s).IsZero())
 	has := first.tested(signTests, get)
 	for _, f := range namespaceFields {
 		has |= signs(MeshName).when(has.has(signs(Proxy)) && isMeshName(service, f, get(f)))

@@ -293,7 +293,7 @@ func withEnvelope(b []byte) []byte {
 func (p *pendingSpan) read(b []byte) error {
 	p.Raw = b
 	var traceID, spanID, parent []byte
-	hasStatus := false
+	hasStatus, hasLinks := false, false
 	for i := 0; i < len(b); {
 		f, n := NextField(b, i)
 		if n < 0 {
@@ -314,6 +314,8 @@ func (p *pendingSpan) read(b []byte) error {
 			p.Start = f.Val
 		case f.Num == 8 && f.Wire == 1:
 			p.End = f.Val
+		case f.Num == 13:
+			hasLinks = true
 		case f.Num == 15 && f.Wire == 2:
 			hasStatus = true
 			for j := 0; j < len(f.Data); {
@@ -340,6 +342,10 @@ func (p *pendingSpan) read(b []byte) error {
 	}
 	p.trace, p.ID = id, SpanID(spanID)
 	copy(p.Parent[:], parent)
+	if hasLinks && p.Parent.IsZero() {
+		p.Parent = LinkedParent(id, b)
+		p.isParentLinked = !p.Parent.IsZero()
+	}
 	if len(traceID) != 16 {
 		p.Raw = withTraceID(b, id)
 	}

@@ -43,20 +43,26 @@ func ResourceText(resourceSpans []byte, want string) (text string) {
 		if string(key) != want {
 			return true
 		}
-		for i := 0; i < len(value); {
-			f, n := NextField(value, i)
-			if n < 0 {
-				break
-			}
-			switch {
-			case f.Num == 1 && f.Wire == 2:
-				text = string(f.Data)
-			case f.Num <= 7: // a later member of the oneof
-				text = ""
-			}
-			i = n
-		}
+		text = string(textOf(value))
 		return false
 	})
+	return text
+}
+
+// textOf returns the string of an AnyValue on the wire, or nil if it has another type.
+func textOf(value []byte) (text []byte) {
+	for i := 0; i < len(value); {
+		f, n := NextField(value, i)
+		if n < 0 {
+			break
+		}
+		switch {
+		case f.Num == 1 && f.Wire == 2:
+			text = f.Data
+		case f.Num <= 7: // a later member of the oneof
+			text = nil
+		}
+		i = n
+	}
 	return text
 }

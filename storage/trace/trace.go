@@ -45,7 +45,8 @@ type Scope struct {
 // Span is a span on the wire with the fields that trees and summaries need.
 type Span struct {
 	// Raw is the wire form of the span; its trace ID has 16 bytes.
-	Raw        []byte
+	Raw []byte
+	// Parent may come from a link, see ParentOf.
 	ID, Parent SpanID
 	// Start and End are nanoseconds since the Unix epoch.
 	Start, End uint64
@@ -53,6 +54,8 @@ type Span struct {
 	Kind, Status int32
 	// Scope indexes Trace.Scopes.
 	Scope int32
+	// isParentLinked is set if Raw names Parent only in a link.
+	isParentLinked bool
 	// name aliases Raw.
 	name []byte
 	// identity is computed only for spans that share their ID with another.

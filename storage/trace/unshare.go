@@ -18,10 +18,12 @@ func (s *Span) Identity() (id [32]byte, shared bool) {
 // that shares its ID with a CLIENT span, as Zipkin's do. Such a SERVER span
 // becomes the CLIENT span's child by ID, and the spans whose parent it is in
 // the tree name its new ID. Other spans that share an ID keep it. A new ID is
-// derived from the span's content, so that it is the same in every answer. It
-// is for clients that tell spans apart by ID; t itself does not change, and is
-// returned if there is nothing to do.
+// derived from the span's content, so that it is the same in every answer. A
+// parent that only a link names is also put into parent_span_id. It is for
+// clients that build the tree from these two IDs; t itself does not change, and
+// is returned if there is nothing to do.
 func (t *Trace) Unshare() *Trace {
+	t = t.withLinkedParents()
 	clients := map[SpanID]bool{}
 	for i := range t.Spans {
 		if s := &t.Spans[i]; s.identity != nil && s.Kind == KindClient {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/jaegertracing/jaeger-idl/query/expression/v1"
+	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -116,7 +117,7 @@ func eachLink(of func(ptrace.SpanLink) string) func(*span) []value {
 var builtinFields = map[string]field{
 	"span.traceID":      {of: textOf(func(s *span) string { return trace.ID(s.TraceID()).String() }), ql: traceql.TraceID, always: true},
 	"span.spanID":       {of: textOf(func(s *span) string { return trace.SpanID(s.SpanID()).String() }), ql: traceql.SpanID, always: true},
-	"span.parentSpanID": {of: optional(func(s *span) string { return s.ParentSpanID().String() }), ql: traceql.SpanParentID},
+	"span.parentSpanID": {of: optional(func(s *span) string { return pcommon.SpanID(trace.ParentOf(s.Span)).String() }), ql: traceql.SpanParentID},
 	"span.traceState":   {of: optional(func(s *span) string { return s.TraceState().AsRaw() })},
 	"span.name":         {of: textOf(func(s *span) string { return s.Name() }), ql: traceql.SpanName, always: true},
 	"span.kind":         {of: textOf(func(s *span) string { return kindWord(s.Kind()) }), ql: traceql.SpanKind, always: true},

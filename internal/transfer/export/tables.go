@@ -94,7 +94,7 @@ func (t *tables) add(s *offline.Span) (err error) {
 	}
 	row(spansTable, func(g *rowGroup) {
 		status := fieldsOf(f[spanStatus].Data)
-		g.text(t.hex(f[spanTraceID])).text(t.hex(f[spanID])).text(t.hex(f[spanParent])).integer(micros).integer(trace.Duration(start, f[spanEnd].Val))
+		g.text(t.hex(f[spanTraceID])).text(t.hex(f[spanID])).text(t.hex(parentOf(s.Raw, f[spanTraceID], f[spanParent]))).integer(micros).integer(trace.Duration(start, f[spanEnd].Val))
 		g.text(res.service).text(t.valid(f[spanName])).text(t.enum(kinds, f[spanKind])).text(t.enum(statuses, status[statusCode])).text(t.valid(status[statusMessage]))
 		g.text(t.attributes(s.Raw, spanAttributes)).text(res.attributes).text(sc.name).text(sc.version).text(sc.attributes)
 		g.double(s.Weight).integer(int64(s.RetentionWeight)).integer(int64(start)).text(t.valid(f[spanTraceState]))
@@ -116,6 +116,19 @@ func (t *tables) add(s *offline.Span) (err error) {
 		})
 	})
 	return err
+}
+
+// parentOf returns the parent ID of a span, given its fields trace_id and parent_span_id.
+func parentOf(span []byte, traceID, parent trace.Field) trace.Field {
+	var named trace.SpanID
+	if copy(named[:], parent.Data); !named.IsZero() {
+		return parent
+	}
+	own, _ := trace.IDFromBytes(traceID.Data)
+	if linked := trace.LinkedParent(own, span); !linked.IsZero() {
+		return trace.Field{Data: linked[:]}
+	}
+	return parent
 }
 
 // finish gives a table without rows an empty file, because engines refuse a table without files.

@@ -98,7 +98,7 @@ func newTree(t *trace.Trace) *tree {
 
 func newSpan(r pcommon.Resource, scope pcommon.InstrumentationScope, sp ptrace.Span) *span {
 	s := &span{
-		id: trace.SpanID(sp.SpanID()), names: trace.SpanID(sp.ParentSpanID()),
+		id: trace.SpanID(sp.SpanID()), names: trace.ParentOf(sp),
 		start: uint64(sp.StartTimestamp()), end: max(uint64(sp.StartTimestamp()), uint64(sp.EndTimestamp())),
 		name: sp.Name(), kind: int64(sp.Kind()), status: int64(sp.Status().Code()), message: sp.Status().Message(),
 		scope: [2]string{scope.Name(), scope.Version()}, traceState: sp.TraceState().AsRaw(), operation: derived.SpanOperation(nil, sp),

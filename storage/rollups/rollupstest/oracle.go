@@ -77,6 +77,7 @@ func spansOf(t *trace.Trace, reader *redact.Reader) (out []*span) {
 		hidden := reader != nil && (text(resource, "k8s.namespace.name") == "" || !slices.Contains(strings.Split(reader.String(), ","), text(resource, "k8s.namespace.name")))
 		for _, ss := range rs.ScopeSpans().All() {
 			for _, s := range ss.Spans().All() {
+				s.SetParentSpanID(pcommon.SpanID(trace.ParentOf(s)))
 				out = append(out, &span{Span: s, service: t.Service(&t.Spans[len(out)]), resource: resource, scope: ss.Scope(), hidden: hidden})
 			}
 		}

@@ -113,7 +113,7 @@ func checkBatch(t testing.TB, s storage.Scanner, b storage.Batch, want map[trace
 		t.Fatalf("%s: %v", s.Name(), err)
 	}
 	for i := range spans {
-		if none := spans[i].span.ParentSpanID().IsEmpty(); parentless.All.Has(i) != none || parentless.Roots.Has(i) != (none && tree.Parent[i] == 0) {
+		if none := trace.ParentOf(spans[i].span).IsZero(); parentless.All.Has(i) != none || parentless.Roots.Has(i) != (none && tree.Parent[i] == 0) {
 			t.Fatalf("%s: row %d names no parent: %t, and has it %d before; said is %t, %t", s.Name(), i, none, tree.Parent[i], parentless.All.Has(i), parentless.Roots.Has(i))
 		}
 	}

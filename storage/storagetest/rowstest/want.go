@@ -120,8 +120,8 @@ func (s *span) field(f storage.Field) (storage.Value, bool) {
 		b := s.span.SpanID()
 		return id(b[:]), true
 	case storage.OfParentID:
-		b := s.span.ParentSpanID()
-		return id(b[:]), !b.IsEmpty()
+		b := trace.ParentOf(s.span)
+		return id(b[:]), !b.IsZero()
 	case storage.OfScopeName:
 		return text(s.scope.Scope().Name()), s.scope.Scope().Name() != ""
 	case storage.OfScopeVersion:

@@ -135,6 +135,14 @@ func (s *Span) appendTo(list ptrace.SpanSlice) ptrace.Span {
 	return out
 }
 
+// ChildOf names the parent of a span in a link, as OpenTracing does.
+func ChildOf(s ptrace.Span, parent [8]byte) {
+	l := s.Links().AppendEmpty()
+	l.SetTraceID(s.TraceID())
+	l.SetSpanID(parent)
+	l.Attributes().PutStr("opentracing.ref_type", "child_of")
+}
+
 // timestamp maps the zero time to 0, which OTLP uses for a missing time.
 func timestamp(t time.Time) pcommon.Timestamp {
 	if t.IsZero() {

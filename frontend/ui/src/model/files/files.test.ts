@@ -41,6 +41,18 @@ test('OTLP is the same however it was saved', async () => {
   for (const [way, files] of Object.entries(ways)) assert.deepEqual(await lines(...files), want, way);
 });
 
+test('a child_of link into the same trace names the parent of a span that has none', async () => {
+  const child = otlp.resourceSpans![1].scopeSpans![0].spans![0];
+  const depth = async (traceId: string, type: string) => {
+    const link = { traceId, spanId: child.parentSpanId, attributes: [{ key: 'opentracing.ref_type', value: { stringValue: type } }] };
+    const file = clean.replace(JSON.stringify(child), JSON.stringify({ ...child, parentSpanId: '', links: [link] }));
+    return (await lines(file))[1][0];
+  };
+  assert.equal(await depth(child.traceId, 'child_of'), '1');
+  assert.equal(await depth(child.traceId, 'follows_from'), '0');
+  assert.equal(await depth('f'.repeat(32), 'child_of'), '0');
+});
+
 const jaeger = JSON.stringify({
   data: [{
     traceID: 'abc',

@@ -1,4 +1,4 @@
-import type { OTLPKeyValue, OTLPResourceSpans, OTLPSpan, OTLPValue } from '../otlp';
+import type { OTLPKeyValue, OTLPLink, OTLPResourceSpans, OTLPSpan, OTLPValue } from '../otlp';
 import { fields, id, isFields, kind, nanos, objects, statusCode, text, type Fields } from './loose';
 
 const snakeNames = new Map<string, string>();
@@ -34,11 +34,20 @@ const some = <T>(list: T[]): T[] | undefined => (list.length > 0 ? list : undefi
 const attributed = (o: Fields) => ({ attributes: some(pairs(o.attributes, 0)), droppedAttributesCount: count(get(o, 'droppedAttributesCount')) });
 const context = (o: Fields) => ({ traceId: id(get(o, 'traceId'), 16), spanId: id(get(o, 'spanId'), 8), traceState: optional(get(o, 'traceState')) });
 
+const isChildOf = (l: OTLPLink): boolean => l.attributes?.find((a) => a.key === 'opentracing.ref_type')?.value?.stringValue === 'child_of';
+
+/** Applies the server's rule (storage/trace/parent.go): without a parent ID, the first child_of link into the span's
+ * own trace names the parent. */
+const parentOf = (named: string, ownLinks: OTLPLink[]): string | undefined =>
+  [named, ...ownLinks.filter(isChildOf).map((l) => l.spanId)].find(Boolean);
+
 function span(s: Fields): OTLPSpan {
   const status = fields(s.status);
+  const own = context(s);
+  const links = objects(s.links).map((l) => ({ ...context(l), ...attributed(l) }));
   return {
-    ...context(s),
-    parentSpanId: id(get(s, 'parentSpanId'), 8) || undefined,
+    ...own,
+    parentSpanId: parentOf(id(get(s, 'parentSpanId'), 8), links.filter((l) => l.traceId === own.traceId)),
     name: text(s.name),
     kind: kind(s.kind),
     startTimeUnixNano: time(s, 'startTimeUnixNano'),
@@ -46,7 +55,7 @@ function span(s: Fields): OTLPSpan {
     ...attributed(s),
     events: some(objects(s.events).map((e) => ({ timeUnixNano: time(e, 'timeUnixNano'), name: text(e.name), ...attributed(e) }))),
     droppedEventsCount: count(get(s, 'droppedEventsCount')),
-    links: some(objects(s.links).map((l) => ({ ...context(l), ...attributed(l) }))),
+    links: some(links),
     droppedLinksCount: count(get(s, 'droppedLinksCount')),
     status: { code: statusCode(status.code), message: optional(status.message) },
     flags: count(s.flags),
