@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -97,6 +98,17 @@ func TestOnlyCandidatesAreReadOutsideRange(t *testing.T) {
 		first = append(first, stepOf(n, 2, name, 10), stepOf(100+n, 1, "start", 10))
 		second = append(second, stepOf(100+n, 2, "action", 11))
 	}
+	// store returns a querier without caches, and the number of reads of the block of logins.
+	store := func() (*querier.Querier, *atomic.Int64) {
+		rng, blocks := rand.New(rand.NewPCG(1, 2)), newMemoryBlocks(nil)
+		outside := blocks.objects(blocks.write(t, rng, setOf(t, encode(t, logins))).ID)
+		blocks.write(t, rng, setOf(t, encode(t, first)))
+		blocks.write(t, rng, setOf(t, encode(t, second)))
+		blocks.buildTraceTable(t)
+		outside.gets.Store(0)
+		return newQuerier(sets{}, blocks), &outside.gets
+	}
+	start, end := base+5*60e9, base+15*60e9
 	for _, c := range []struct {
 		query         string
 		found, joined int // spans
@@ -106,14 +118,9 @@ func TestOnlyCandidatesAreReadOutsideRange(t *testing.T) {
 		{`{ span.step = "login" && name = "login" } >> { name = "action" }`, 3, 6},
 		{`{ span.step = "login" } >> { }`, 20, 40},
 	} {
-		rng, blocks := rand.New(rand.NewPCG(1, 2)), newMemoryBlocks(nil)
-		outside := blocks.objects(blocks.write(t, rng, setOf(t, encode(t, logins))).ID)
-		blocks.write(t, rng, setOf(t, encode(t, first)))
-		blocks.write(t, rng, setOf(t, encode(t, second)))
-		blocks.buildTraceTable(t)
-		outside.gets.Store(0)
-		a, err := newQuerier(sets{}, blocks).QueryMetrics(t.Context(), tenant.Single,
-			&traceql.MetricsRequest{Query: parse(t, c.query+" | count_over_time()"), Start: base + 5*60e9, End: base + 15*60e9, Instant: true, Explain: true})
+		q, reads := store()
+		a, err := q.QueryMetrics(t.Context(), tenant.Single,
+			&traceql.MetricsRequest{Query: parse(t, c.query+" | count_over_time()"), Start: start, End: end, Instant: true, Explain: true})
 		if err != nil || !a.Complete() {
 			t.Fatal(c.query, a, err)
 		}
@@ -126,9 +133,23 @@ func TestOnlyCandidatesAreReadOutsideRange(t *testing.T) {
 		if found := int(a.Series[0].Points[0].Value); found != c.found || joined != c.joined {
 			t.Errorf("%s counts %d spans and joins %d, want %d and %d", c.query, found, joined, c.found, c.joined)
 		}
-		if gets := outside.gets.Load(); c.joined == 0 && gets > 0 {
+		if gets := reads.Load(); c.joined == 0 && gets > 0 {
 			t.Errorf("%s reads the block outside the range %d times", c.query, gets)
 		}
+	}
+
+	// A search sums up the traces that it returns, so these return none that began before the range.
+	for query, want := range map[string]int{`{ name = "start" }`: 20, `{ span.step = "login" }`: 0, `{ span.step = "login" } >> { name = "absent" }`: 0} {
+		q, reads := store()
+		a, err := q.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: parse(t, query), Start: start, End: end, Limit: 100})
+		if err != nil || len(a.Traces) != want || reads.Load() > 0 {
+			t.Errorf("%s finds %v with %d reads outside the range, want %d traces and no read: %v", query, a, reads.Load(), want, err)
+		}
+	}
+	q, reads := store()
+	values, err := q.TagValues(t.Context(), tenant.Single, &traceql.TagValuesRequest{Field: &traceql.Field{Scope: traceql.ScopeSpan, Name: "step"}, Start: start, End: end, Limit: 100})
+	if err != nil || len(values.Values) != 3 || reads.Load() > 0 {
+		t.Errorf("found the values %v with %d reads outside the range, want three and no read: %v", values, reads.Load(), err)
 	}
 }
 

@@ -84,9 +84,13 @@ func TestTouchOracle(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				touched, matched := map[trace.ID]bool{}, map[trace.ID]bool{}
+				touched, matched, returned := map[trace.ID]bool{}, map[trace.ID]bool{}, map[trace.ID]bool{}
+				judges := map[*map[trace.ID]bool]func(context.Context, storage.Batch, storage.Bitmap) ([]uint32, error){&touched: p.MayMatch, &matched: p.Match}
+				if by := p.Returned(); by != nil {
+					judges[&returned] = by.MayMatch
+				}
 				for _, b := range parts {
-					for into, judge := range map[*map[trace.ID]bool]func(context.Context, storage.Batch, storage.Bitmap) ([]uint32, error){&touched: p.MayMatch, &matched: p.Match} {
+					for into, judge := range judges {
 						traces, err := judge(derivedtest.Context(t), b, nil)
 						if err != nil {
 							t.Fatal(err)
@@ -99,7 +103,8 @@ func TestTouchOracle(t *testing.T) {
 				}
 				answer := truth.Search(r).Traces
 				for _, m := range answer {
-					if !touched[m.ID] || p.PerSpan() && !matched[m.ID] {
+					straddles := m.Start < r.Start || r.End != 0 && m.End >= r.End
+					if found := touched[m.ID] || straddles && returned[m.ID]; !found || p.PerSpan() && !matched[m.ID] {
 						t.Fatalf("seed %d, round %d: %v\nfrom %d to %d: trace %s matches; touched: %t, local: %t", seed, round, r.Query, r.Start, r.End, m.ID, touched[m.ID], p.PerSpan())
 					}
 					delete(matched, m.ID)
