@@ -135,7 +135,8 @@ func TestTimeRange(t *testing.T) {
 		{`{ }`, 10, 20, "1.2"},
 		{`{ }`, 10, 21, "1.2 1.3"},
 		{`{ }`, 21, 0, ""},
-		{`{ name = "a" } >> { }`, 10, 21, "1.3"},
+		{`{ name = "a" } >> { }`, 10, 21, "1.2 1.3"},
+		{`{ name = "a" } !>> { }`, 10, 21, ""},
 		{`{ parent.span:name = "a" && trace:duration > 0 }`, 10, 11, "1.2"},
 	} {
 		within := storage.TimeRange{Start: enginetest.Epoch + c.start, End: enginetest.Epoch + c.end}
