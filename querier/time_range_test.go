@@ -111,12 +111,14 @@ func TestOnlyCandidatesAreReadOutsideRange(t *testing.T) {
 	start, end := base+5*60e9, base+15*60e9
 	for _, c := range []struct {
 		query         string
-		found, joined int // spans
+		found, joined int  // spans
+		mayRead       bool // at least the value filter of the block outside the range
 	}{
-		{`{ name = "action" }`, 23, 0},
-		{`{ span.step = "login" } >> { name = "absent" }`, 0, 0},
-		{`{ span.step = "login" && name = "login" } >> { name = "action" }`, 3, 6},
-		{`{ span.step = "login" } >> { }`, 20, 40},
+		{`{ name = "action" }`, 23, 0, false},
+		{`{ span.step = "login" } >> { name = "absent" }`, 0, 0, false},
+		{`{ span.step = "login" && name = "login" } >> { name = "action" }`, 3, 6, true},
+		{`{ span.step = "login" } >> { }`, 20, 40, true},
+		{`{ span.step = "absent" } >> { }`, 0, 0, true},
 	} {
 		q, reads := store()
 		a, err := q.QueryMetrics(t.Context(), tenant.Single,
@@ -133,7 +135,7 @@ func TestOnlyCandidatesAreReadOutsideRange(t *testing.T) {
 		if found := int(a.Series[0].Points[0].Value); found != c.found || joined != c.joined {
 			t.Errorf("%s counts %d spans and joins %d, want %d and %d", c.query, found, joined, c.found, c.joined)
 		}
-		if gets := reads.Load(); c.joined == 0 && gets > 0 {
+		if gets := reads.Load(); !c.mayRead && gets > 0 {
 			t.Errorf("%s reads the block outside the range %d times", c.query, gets)
 		}
 	}

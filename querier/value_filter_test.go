@@ -293,7 +293,7 @@ func TestValueFilterReads(t *testing.T) {
 	const header, piece = 2 << 10, 8 << 10
 	for text, values := range map[string]int64{`{ has("nothing") }`: 1, `{ has("987654321") }`: 1, `{ has("abcdef0123456789") }`: 1, `{ tag("order1", "nothing") }`: 1,
 		`{ span.order1 = "nothing" }`: 1, `{ .order1 = 7 && duration > 0 }`: 1, `{ resource.pod = "nothing" }`: 1, `{ event.x = 1.5 || link.x = "nothing" }`: 2,
-		`{ name = "buy" } >> { span.order1 = "nothing" }`: 1} {
+		`{ name = "buy" } >> { span.order1 = "nothing" }`: 1, `{ span.order1 = "nothing" } >> { span.order1 = "o-0-7000-1" }`: 1} {
 		var a *traceql.SearchAnswer
 		gets, bytes := readsOf(blocks, func() { a = explained(ctx, t, q, text) })
 		if gets > 1+values || bytes > header+values*piece+(values-1)*128<<10 || skippedIn(a.Plan) != 1 {

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"reflect"
+
 	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -16,7 +18,9 @@ func (p *Program) relate() error {
 	if err != nil {
 		return err
 	}
-	if selectivity(returned.mayMatch) <= selectivity(p.mayMatch) {
+	// Estimates often tie, and the value that another span must have may be the rare one.
+	keepsValues := p.wanted == nil || reflect.DeepEqual(p.wanted, returned.wanted)
+	if keepsValues && selectivity(returned.mayMatch) <= selectivity(p.mayMatch) {
 		p.mayMatch, p.wanted = returned.mayMatch, returned.wanted
 	} else {
 		p.returned = returned

@@ -52,9 +52,7 @@ func newColumnFinder(set *view.Set, program *engine.Program) *columnFinder {
 
 // prepare implements finder.
 func (f *columnFinder) prepare(ctx context.Context, sources []int32) error {
-	if f.set.FreeMemory(ctx) {
-		clear(f.matched)
-	}
+	f.freeMemory(ctx)
 	_, f.width = snapshot.RowGroupsEach(ctx, len(sources))
 	if f.program.PerSpan() && !f.floor.applies() {
 		return nil
@@ -64,6 +62,28 @@ func (f *columnFinder) prepare(ctx context.Context, sources []int32) error {
 		return err
 	}
 	return f.floor.prepare(ctx, sources)
+}
+
+func (f *columnFinder) freeMemory(ctx context.Context) {
+	if f.set.FreeMemory(ctx) {
+		clear(f.matched)
+	}
+}
+
+// straddling is view.Set.Straddling for any number of sources, which may not have been prepared.
+func (f *columnFinder) straddling(ctx context.Context, sources []int32, wanted func(*split.Trace) bool) (list []split.Trace, err error) {
+	if f.program.Returned() == nil {
+		return nil, nil
+	}
+	for round := range slices.Chunk(sources, f.set.Concurrency) {
+		f.freeMemory(ctx)
+		more, err := f.set.Straddling(ctx, round, f.program, wanted)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, more...)
+	}
+	return list, nil
 }
 
 func (f *columnFinder) findSplit(ctx context.Context, sources []int32) error {

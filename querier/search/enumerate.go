@@ -152,7 +152,7 @@ func (n *enumerator) search(ctx context.Context, sources, group []int32) (err er
 	n.unsettled = false
 	var straddling []split.Trace
 	if n.columns != nil {
-		if straddling, err = n.set.Straddling(ctx, group, n.columns.program, nil); err != nil {
+		if straddling, err = n.columns.straddling(ctx, group, nil); err != nil {
 			return err
 		}
 	}

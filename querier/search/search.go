@@ -19,7 +19,6 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/internal/ctxsort"
-	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
@@ -41,7 +40,7 @@ type search struct {
 	thinOut func(ctx context.Context, sources []int32, found [][]split.Trace) error
 
 	only    *traceql.TraceFilter // may be nil
-	program *engine.Program      // nil unless the query is in TraceQL
+	columns *columnFinder        // the finder; nil unless the query is in TraceQL
 
 	asked     map[int32]*asked
 	verified  map[trace.ID]bool // traces that were judged on all of their fragments
@@ -197,10 +196,10 @@ func (s *search) readRound(ctx context.Context, sources, skipped []int32) (found
 
 // straddling is readMatches for the traces of view.Set.Straddling.
 func (s *search) straddling(ctx context.Context, sources []int32) ([]split.Trace, error) {
-	if s.program == nil {
+	if s.columns == nil {
 		return nil, nil
 	}
-	list, err := s.set.Straddling(ctx, sources, s.program, func(t *split.Trace) bool {
+	list, err := s.columns.straddling(ctx, sources, func(t *split.Trace) bool {
 		return s.newest.wants(t.Start) && !s.verified[t.ID] && s.only.Has(&t.ID)
 	})
 	if err != nil || len(list) == 0 || s.thinOut == nil {

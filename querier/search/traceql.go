@@ -22,7 +22,7 @@ type traceSearch struct {
 	search
 	req     *traceql.SearchRequest
 	within  storage.TimeRange
-	columns *columnFinder
+	program *engine.Program
 }
 
 // TraceQL returns the traces that a query selects, newest first unless the query orders them
@@ -38,7 +38,7 @@ func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, pro
 	if plan.Build(plan.Needs{}, nil, set.Rules).SkipShortTraces {
 		columns.floor = &durationFloor{set: set, least: program.MinTraceDuration()}
 	}
-	s := &traceSearch{search{set: set, finder: columns, only: req.Only, program: program, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, columns}
+	s := &traceSearch{search{set: set, finder: columns, only: req.Only, columns: columns, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, program}
 	out, find := &traceql.SearchAnswer{}, s.findNewest
 	if req.Query.Pipeline.Order() != nil {
 		find = s.findInOrder

@@ -26,14 +26,18 @@ func (f *Finder) hasOutside(source int32, within storage.TimeRange) bool {
 	return snapshot.Crosses(&f.s.Sources[source].Bounds, within)
 }
 
-// ContinuesOutside reports whether a trace of one source is also in another that has spans outside a time range. It is
-// safe for concurrent use.
-func (f *Finder) ContinuesOutside(hash uint64, source int32, within storage.TimeRange) (yes bool) {
-	f.EachSource(hash, func(other int32) { yes = yes || other != source && f.hasOutside(other, within) })
-	return yes
+// SourcesOutside returns those other sources of a trace of one source that have spans outside a time range, possibly
+// twice. It is safe for concurrent use.
+func (f *Finder) SourcesOutside(hash uint64, source int32, within storage.TimeRange) (others []int32) {
+	f.EachSource(hash, func(other int32) {
+		if other != source && f.hasOutside(other, within) {
+			others = append(others, other)
+		}
+	})
+	return others
 }
 
-// AnyContinuesOutside reports whether ContinuesOutside holds for some trace of a source.
+// AnyContinuesOutside reports whether some trace of a source has SourcesOutside.
 func (f *Finder) AnyContinuesOutside(source int32, within storage.TimeRange) bool {
 	if f.continuing == nil || f.continuingOutside != within {
 		f.findContinuing(within)

@@ -2,6 +2,7 @@ package view
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/clewtrace/clew/internal/engine"
@@ -17,40 +18,34 @@ import (
 // trace that straddles an end of the range has such a fragment, so these few traces are found by the spans that the query
 // returns. They depend on the range, and are therefore no part of what is cached for a source.
 
-// StraddlingStep is what explain calls the search for those traces in one source.
-const StraddlingStep = "find traces that leave the time range"
-
-// Straddling returns the split traces that have spans outside the time range of a program, and that it may return a span
-// of in some sources. They are Unsure, and not located. wanted may be nil. The pass must be
-// over Traces, unless program.Returned is nil.
-func (s *Set) Straddling(ctx context.Context, sources []int32, program *engine.Program, wanted func(*split.Trace) bool) (list []split.Trace, err error) {
+// Straddling returns the traces of some sources that may match a program because of a fragment outside its time range.
+// They are Unsure, and not located. It opens the sources, so they should be no more than a round. wanted may be nil. The
+// pass must be over Traces, unless program.Returned is nil.
+func (s *Set) Straddling(ctx context.Context, sources []int32, program *engine.Program, wanted func(*split.Trace) bool) ([]split.Trace, error) {
 	returned, within := program.Returned(), program.Range()
 	if returned == nil || len(sources) == 0 || !s.Split.AnyOutside(within) {
 		return nil, nil
 	}
-	for round := range slices.Chunk(sources, s.Concurrency) {
-		if err := s.Split.Find(ctx, round); err != nil {
-			return nil, err
-		}
-		round = slices.DeleteFunc(s.Working(round), func(i int32) bool { return !s.Split.AnyContinuesOutside(i, within) })
-		found := make([][]split.Trace, len(round))
-		err := s.Read(ctx, round, func(ctx context.Context, k int, _ storage.Source) (err error) {
-			found[k], err = s.View(round[k]).continuedOutside(ctx, returned)
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-		some := slices.DeleteFunc(slices.Concat(found...), func(t split.Trace) bool { return wanted != nil && !wanted(&t) })
-		if some, err = s.keepStraddling(ctx, some, within); err != nil {
-			return nil, err
-		}
-		list = append(list, some...)
+	if err := s.Split.Find(ctx, sources); err != nil {
+		return nil, err
 	}
-	return list, nil
+	sources = slices.DeleteFunc(s.Working(sources), func(i int32) bool { return !s.Split.AnyContinuesOutside(i, within) })
+	found := make([][]split.Trace, len(sources))
+	err := s.Read(ctx, sources, func(ctx context.Context, k int, _ storage.Source) (err error) {
+		found[k], err = s.View(sources[k]).continuedOutside(ctx, returned)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	list := slices.DeleteFunc(slices.Concat(found...), func(t split.Trace) bool { return wanted != nil && !wanted(&t) })
+	if list, err = s.keepWithValuesOutside(ctx, list, program); err != nil {
+		return nil, err
+	}
+	return s.keepStraddling(ctx, list, within)
 }
 
-// continuedOutside returns the traces of a view that a program may match, and for which split.Finder.ContinuesOutside holds.
+// continuedOutside returns the traces of a view that a program may match, and that have split.Finder.SourcesOutside.
 func (v View) continuedOutside(ctx context.Context, p *engine.Program) (list []split.Trace, err error) {
 	batches, err := v.BatchesWhere(ctx, func(_ int, b storage.Batch) ([]uint32, bool) { return nil, !p.Excludes(ctx, b) })
 	if err != nil {
@@ -62,7 +57,7 @@ func (v View) continuedOutside(ctx context.Context, p *engine.Program) (list []s
 		}
 	}
 	batches = slices.DeleteFunc(batches, func(b Batch) bool { return !b.Split.Any() })
-	err = v.set.Step(ctx, StraddlingStep, v.Name(), func(ctx context.Context, _ *traceql.PlanStep) error {
+	err = v.set.Step(ctx, "find traces that leave the time range", v.Name(), func(ctx context.Context, _ *traceql.PlanStep) error {
 		prefetch := snapshot.NewPrefetch(SpansOf(batches), func(_ context.Context, n int) []storage.Field { return p.ReadsIn(batches[n].Spans) }).Start(ctx)
 		for n, b := range batches {
 			err := v.set.ReadBatch(ctx, prefetch, n, p.Bytes(b.Spans), func(ctx context.Context) error {
@@ -85,7 +80,7 @@ func (v View) continuedOutside(ctx context.Context, p *engine.Program) (list []s
 	return list, err
 }
 
-// splitOutside returns the traces of a batch for which split.Finder.ContinuesOutside holds, or nil.
+// splitOutside returns the traces of a batch that have split.Finder.SourcesOutside, or nil.
 func (v View) splitOutside(ctx context.Context, b *Batch, within storage.TimeRange) (storage.Bitmap, error) {
 	if b.Split == nil {
 		return nil, nil
@@ -96,11 +91,32 @@ func (v View) splitOutside(ctx context.Context, b *Batch, within storage.TimeRan
 	}
 	out := storage.NewBitmap(len(t.IDs))
 	for at := range b.Split.Each {
-		if v.set.Split.ContinuesOutside(traceindex.Hash(&t.IDs[at]), v.Source, within) {
+		if len(v.set.Split.SourcesOutside(traceindex.Hash(&t.IDs[at]), v.Source, within)) > 0 {
 			out.Set(at)
 		}
 	}
 	return out, ctx.Err()
+}
+
+// keepWithValuesOutside drops the traces whose other sources outside the time range lack the values that a program
+// requires. It reads only the value filters of those sources.
+func (s *Set) keepWithValuesOutside(ctx context.Context, list []split.Trace, program *engine.Program) ([]split.Trace, error) {
+	filter := s.NewValueFilter(program.Wanted())
+	if filter == nil {
+		return list, nil
+	}
+	others := func(t *split.Trace) []int32 {
+		return s.Split.SourcesOutside(traceindex.Hash(&t.ID), t.Found.Source, program.Range())
+	}
+	all := map[int32]bool{}
+	for k := range list {
+		for _, i := range others(&list[k]) {
+			all[i] = true
+		}
+	}
+	left, err := filter.Skip(ctx, slices.Sorted(maps.Keys(all)), len(all))
+	mayHave := func(i int32) bool { _, yes := slices.BinarySearch(left, i); return yes }
+	return slices.DeleteFunc(list, func(t split.Trace) bool { return !slices.ContainsFunc(others(&t), mayHave) }), err
 }
 
 // keepStraddling drops the traces that lie within a time range with all of their fragments, which the sources' indexes

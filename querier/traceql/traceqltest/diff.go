@@ -96,7 +96,7 @@ func equal(a, b traceql.Value) bool {
 
 // equalFloats compares with a tolerance for rounding errors.
 func equalFloats(a, b float64) bool {
-	return a == b || a != a && b != b || math.Abs(a-b) <= 1e-12*max(math.Abs(a), math.Abs(b))
+	return a == b || a != a && b != b || math.Abs(a-b) <= 1e-12*min(math.Abs(a), math.Abs(b)) && !math.IsInf(a, 0)
 }
 
 // DiffMetrics is DiffSearch for series. Exemplars are not compared.
