@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // An error is an echo if it only repeats a failure below it in its trace. Groups are counted span by span, so which
@@ -147,6 +148,7 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 		Sample: spans.ByHash(share, searchedSpans), SpansOfTrace: t.spansOfTrace, Page: tracedPage,
 	}
 	found, read := map[string]*votes{}, 0
+	var cut []storage.Summary
 	reader := spans.Reader{Source: t.q, Tenant: t.tenant, MaxTraces: t.MaxTraces}
 	_, err = reader.Each(ctx, &selection, func(_ context.Context, page *traceql.SearchAnswer) error {
 		if page.Sampled && len(page.Traces) == 0 {
@@ -156,19 +158,45 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 			match := &page.Traces[i]
 			t.oneIn = max(t.oneIn, match.OneIn)
 			read += match.Spans
-			t.judge(match, found)
+			if match.Start < selection.Within.Start || match.End > selection.Within.End {
+				cut = append(cut, match.Summary)
+			} else {
+				t.judge(match, found)
+			}
 		}
 		if read >= rounds*tracedSpans {
 			return spans.ErrStop
 		}
 		return nil
 	})
+	if err == nil && len(cut) > 0 {
+		err = t.judgeCut(ctx, reader, selection, cut, found)
+	}
 	for id := range open {
 		if v, before := found[id], t.votes[id]; v != nil && (before == nil || v.spans > before.spans) {
 			t.votes[id] = v
 		}
 	}
 	return share >= 1, err
+}
+
+// judgeCut reads again the traces that cross an end of a selection's time range, because a cause may lie beyond it.
+func (t *tracer) judgeCut(ctx context.Context, reader spans.Reader, s spans.Selection, cut []storage.Summary, found map[string]*votes) error {
+	var ids []trace.ID
+	first, last := uint64(max(t.Start.Add(-spanMargin).UnixNano(), 1)), uint64(t.End.Add(spanMargin).UnixNano())
+	for i := range cut {
+		ids = append(ids, cut[i].ID)
+		s.Within.Start = min(s.Within.Start, max(cut[i].Start, first))
+		s.Within.End = max(s.Within.End, min(cut[i].End+1, last))
+	}
+	s.Sample = spans.ByID(ids)
+	_, err := reader.Each(ctx, &s, func(_ context.Context, page *traceql.SearchAnswer) error {
+		for i := range page.Traces {
+			t.judge(&page.Traces[i], found)
+		}
+		return nil
+	})
+	return err
 }
 
 // judge adds the errors of a trace to the votes of their groups.

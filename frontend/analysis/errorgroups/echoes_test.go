@@ -132,6 +132,16 @@ func TestEchoes(t *testing.T) {
 	}
 }
 
+func TestEchoOfACauseAfterTheRange(t *testing.T) {
+	l := newLab(t)
+	l.request(1, 0, in("pay", server, "a", in("pay", client, "").to("db"), in("pay", client, "down").to("bank")))
+	l.Push("a", true)
+	a := l.find(t.Context(), func(f *finder) { f.Echoes, f.End = true, l.start.Add(100*time.Millisecond) })
+	if got := echoes(a); got != "a<unlisted@pay 1" {
+		t.Errorf("got %q, want an echo of an error that is not listed", got)
+	}
+}
+
 // failingSearches counts errors, but cannot search.
 type failingSearches struct{ *countingSpans }
 
