@@ -87,9 +87,17 @@ func inOneSpan(set traceqltest.Set, within storage.TimeRange, slowest bool, test
 }
 
 func inAnySpans(set traceqltest.Set, within storage.TimeRange, slowest bool, tests []spanTest, least, most uint64) []*searchedTrace {
-	all := tracesByForce(set, within, slowest, func(*traceqltest.Span) bool { return true })
+	whole := map[[16]byte][]*traceqltest.Span{}
+	for _, s := range slices.Concat(set...) {
+		whole[s.Trace] = append(whole[s.Trace], s)
+	}
+	// One of the matching spans must be in the time range, and the others may be anywhere.
+	all := tracesByForce(set, within, slowest, func(s *traceqltest.Span) bool {
+		return len(tests) == 0 || slices.ContainsFunc(tests, func(fits spanTest) bool { return fits(s) })
+	})
 	return slices.DeleteFunc(all, func(t *searchedTrace) bool {
-		return t.end-t.start < least || t.end-t.start > most || slices.ContainsFunc(tests, func(fits spanTest) bool { return !slices.ContainsFunc(t.spans, fits) })
+		isMissing := func(fits spanTest) bool { return !slices.ContainsFunc(whole[t.spans[0].Trace], fits) }
+		return t.end-t.start < least || t.end-t.start > most || slices.ContainsFunc(tests, isMissing)
 	})
 }
 

@@ -234,11 +234,11 @@ func TestLargeCountAtTheEndsOfItsRange(t *testing.T) {
 	}
 	l.push(true)
 	within := url.Values{"start": {first.Format(time.RFC3339Nano)}, "end": {first.Add(1690 * time.Millisecond).Format(time.RFC3339Nano)}}
-	// The children of the last three roots begin too late.
-	for selection, want := range map[string]string{"service=web&kind=server": "5073", "service=web&kind=internal&requests=traces": "5070"} {
+	// The children of the last three roots begin after the range, which does not hide them.
+	for _, selection := range []string{"service=web&kind=server", "service=web&kind=internal&requests=traces"} {
 		var got spansReply
 		l.ask("spans?limit=1&exact=true&"+within.Encode()+"&"+selection, &got)
-		l.expect(selection, fmt.Sprint(got.Spans, got.MoreStored, got.AtLeast), want+" true false")
+		l.expect(selection, fmt.Sprint(got.Spans, got.MoreStored, got.AtLeast), "5073 true false")
 	}
 }
 
