@@ -50,7 +50,7 @@ type Kind struct {
 
 // Grouping is the version of the rules by which errors get their IDs. Stored summaries are named by it, so a new version
 // has them made again.
-const Grouping = 3
+const Grouping = 4
 
 // ID returns the group ID, which does not depend on the process or the time range.
 func (k Kind) ID() string {

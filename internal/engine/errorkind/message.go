@@ -63,6 +63,16 @@ func templateOf(message string) (string, int) {
 		out = append(out, Gap...)
 		gapEnd = len(out)
 	}
+	add := func(text string) {
+		for {
+			kept, rest, hasGap := strings.Cut(text, Gap)
+			if out = append(out, kept...); !hasGap {
+				return
+			}
+			gap()
+			text = rest
+		}
+	}
 	at := 0
 	for at < len(line) && len(out) < MaxText {
 		if line[at] == ' ' {
@@ -77,10 +87,14 @@ func templateOf(message string) (string, int) {
 			continue
 		}
 		n, varies := nextToken(line[at:], suffix)
-		if varies && !isStatus(line[:at], line[at:at+n], line[at+n:]) {
+		token := line[at : at+n]
+		switch {
+		case !varies || isStatus(line[:at], token, line[at+n:]):
+			out = append(out, token...)
+		case suffix || n > maxWord || isDigit(token[0]) || wordLength(token) < n:
 			gap()
-		} else {
-			out = append(out, line[at:at+n]...)
+		default:
+			add(withoutIDs(token))
 		}
 		at += n
 	}

@@ -16,7 +16,7 @@ func TestTemplate(t *testing.T) {
 	for want, messages := range map[string][]string{
 		"":                                  {""},
 		"timed out after <*>":               {"timed out after 30000ms", "timed out after 1.5s", "timed out after 1m3s", "timed out after 250µs", "timed out after -1"},
-		"no order <*>.":                     {"no order 7.", "no order 3f2b8c1e-aaaa-4bcd-beef-0123456789ab.", "no order ABCDEFAB-ABCD-ABCD-ABCD-ABCDEFABCDEF.", "no order deadbeef.", "no order ORD12.", "no order 0x1f.", "no order ord_NffrFeUfNVxHib.", "no order ٤٢."},
+		"no order <*>.":                     {"no order 7.", "no order 3f2b8c1e-aaaa-4bcd-beef-0123456789ab.", "no order ABCDEFAB-ABCD-ABCD-ABCD-ABCDEFABCDEF.", "no order deadbeef.", "no order ORD12.", "no order 0x1f.", "no order ٤٢."},
 		"dial tcp <*>: connection refused":  {"dial tcp 10.0.3.7:5432: connection refused", "dial tcp 127.0.0.1:1: connection refused"},
 		"expired at <*> UTC":                {"expired at 2026-03-04 14:00:01.5 UTC", "expired at 2026-03-04T14:00:01+01:00 UTC"},
 		"unknown user '<*>'":                {"unknown user 'ann.b+x@mail.example.com'", "unknown user 'u1'"},
@@ -25,6 +25,11 @@ func TestTemplate(t *testing.T) {
 		"GET /users/<*>/cart?item=<*>":      {"GET /users/17/cart?item=a9"},
 		"no utf8 in S3 over HTTP2":          {"no utf8 in S3 over HTTP2"},
 		`"index" is null in getElementById`: {`"index" is null in getElementById`},
+		"'address_line<*>'":                 {"'address_line2'", "'address_line10'"},
+		"'avatar_url_<*>'":                  {"'avatar_url_v2'"},
+		"no phone<*> in getUserV<*>":        {"no phone2 in getUserV2"},
+		"bad md<*>Checksum of s3_bucket":    {"bad md5Checksum of s3_bucket"},
+		"no order ord_<*>.":                 {"no order ord_NffrFeUfNVxHib.", "no order ord_7.", "no order ord_face12.", "no order ord_aB3_xY_9."},
 		"订单<*>不存在":                          {"订单123不存在", "订单4不存在"},
 		"deadlock<*>":                       {"deadlock\n  Detail: process 7 waits", "deadlock\r\nother", "deadlock\xff"},
 		"<*> first<*>":                      {"\n first\nsecond"},
@@ -33,6 +38,29 @@ func TestTemplate(t *testing.T) {
 		for _, m := range messages {
 			if got := template(m); got != want {
 				t.Errorf("%.80q: %q, want %q", m, got, want)
+			}
+		}
+	}
+}
+
+func TestRandomIDsAreHardlyEverNames(t *testing.T) {
+	const lower, digits, rounds = "abcdefghijklmnopqrstuvwxyz", "0123456789", 4000
+	rnd := rand.New(rand.NewPCG(testseed.New(t), 0))
+	upper := strings.ToUpper(lower)
+	for _, alphabet := range []string{digits + "abcdef", digits + lower, digits + upper, digits + lower + upper, digits + lower + upper + "_"} {
+		for _, length := range []int{8, 12, 22} {
+			kept := 0
+			for range rounds {
+				id := make([]byte, length)
+				for i := range id {
+					id[i] = alphabet[rnd.IntN(len(alphabet))]
+				}
+				if hasDigit(string(id)) && template(string(id)) != Gap {
+					kept++
+				}
+			}
+			if kept > rounds/100 {
+				t.Errorf("%d of %d IDs with %d of %q get a group of their own", kept, rounds, length, alphabet)
 			}
 		}
 	}
@@ -101,7 +129,7 @@ func TestShortcuts(t *testing.T) {
 // TestTemplateFitsItsMessage holds what a group's query rests on.
 func TestTemplateFitsItsMessage(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(testseed.New(t), 0))
-	parts := []string{"a", "word", "status ", "404", " ", "-", "7", ".", "@", "x.y", "\n", "\r", "\xff", "\xe4\xb8", "é", "µs", Gap, "<", "*", "\\", `"`, "(", "_", "\x00", strings.Repeat("z", 90), strings.Repeat("y ", 100)}
+	parts := []string{"a", "word", "user_", "status ", "404", " ", "-", "7", ".", "@", "x.y", "\n", "\r", "\xff", "\xe4\xb8", "é", "µs", Gap, "<", "*", "\\", `"`, "(", "_", "\x00", strings.Repeat("z", 90), strings.Repeat("y ", 100)}
 	for range 1000 {
 		message := ""
 		for range rnd.IntN(12) {

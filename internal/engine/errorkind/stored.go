@@ -14,7 +14,7 @@ func (k *Kind) texts() [20]*string {
 		&k.Code, &k.codeIs, &k.messageIs}
 }
 
-// unusedTexts follow the texts in the summaries of this Grouping. They are written empty, and skipped.
+// unusedTexts follow the texts in stored summaries. They are written empty, and skipped.
 const unusedTexts = 4
 
 // Pack writes a class.
