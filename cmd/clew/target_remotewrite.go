@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/compactor/retentionfile"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/remotewrite"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/retention"
@@ -17,8 +18,9 @@ func (p *process) buildRemoteWrite(context.Context) error {
 	if err != nil {
 		return err
 	}
+	counted := traffic.WithFailedConnections{Calls: p.duties.querier, Stored: p.duties.querier, Limits: p.limits}
 	w, err := remotewrite.New(p.c.RemoteWrite, remotewrite.Options{
-		Source: p.duties.querier, Duties: p.duties.Runner, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, Version: version,
+		Source: counted, Duties: p.duties.Runner, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, Version: version,
 		Retention: func(id tenant.ID) time.Duration {
 			// Series with attributes are recounted from spans, so lateness must end before any are removed.
 			policy := retention.Policy{Default: retention.OrForever(p.c.Compactor.RetentionOf(id)), Lists: []retention.Rules{{List: p.c.Compactor.RulesOf(rules.File(), id)}}}

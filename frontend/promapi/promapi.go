@@ -18,6 +18,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/genai"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -67,7 +68,8 @@ func New(cfg frontend.Config, q Querier, shared frontend.Options, o Options) htt
 	if _, ok := q.(frontend.Querier); !ok { // the metrics of language models need its methods
 		source = struct{ rollups.Source }{instrumented}
 	}
-	engine := promeval.New(cfg.PromQL, promeval.Options{Source: source, Limits: shared.Limits, MaxMetricsRange: shared.MaxMetricsRange,
+	counted := traffic.WithFailedConnections{Calls: source, Stored: source, Limits: shared.Limits}
+	engine := promeval.New(cfg.PromQL, promeval.Options{Source: counted, Limits: shared.Limits, MaxMetricsRange: shared.MaxMetricsRange,
 		Models: genai.Series(source, shared.Limits), Events: o.Events, Extra: o.Extra, Logger: shared.Logger, Now: o.Now})
 	a := &api{frontend.New(cfg, shared), cfg, o, engine, instrumented, shared.Limits}
 	return a.handler()

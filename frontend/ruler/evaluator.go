@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/clewtrace/clew/frontend/analysis/genai"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -33,7 +34,8 @@ func (r *Ruler) newEvaluator(q Querier) *evaluator {
 	e := &evaluator{ruler: r, querier: q}
 	e.requests = &evaluator{ruler: r, querier: onlyRequests{e.withRoles()}}
 	for _, each := range []*evaluator{e, e.requests} {
-		each.engine = promeval.New(r.o.PromQL, promeval.Options{Source: each.querier, Limits: r.o.Limits, MaxMetricsRange: r.o.MaxMetricsRange,
+		counted := traffic.WithFailedConnections{Calls: each.querier, Stored: q, Limits: r.o.Limits}
+		each.engine = promeval.New(r.o.PromQL, promeval.Options{Source: counted, Limits: r.o.Limits, MaxMetricsRange: r.o.MaxMetricsRange,
 			Models: genai.Series(q, r.o.Limits), Events: r.o.Events, Extra: each.series, Follow: each.follow, SkipCheck: true, Logger: r.o.Logger})
 	}
 	return e

@@ -57,6 +57,7 @@ type span struct {
 	environment          string
 	peer                 string // that it calls
 	peerKind             rollups.NodeKind
+	stage                derived.Stage
 	consumes             bool   // the peer is the client of the edge
 	query                string // the name of its GraphQL operation
 	threshold            string // of the sampler, as in the trace state
@@ -163,6 +164,12 @@ func (s *spans) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request)
 		key := rollups.Key{Service: sp.service, Name: sp.name, Operation: sp.operation(), Kind: int32(sp.kind), Status: int32(sp.status)}
 		if isEdge {
 			key = rollups.Key{Client: rollups.Node{Name: sp.service}, Server: rollups.Node{Name: sp.peer, Kind: sp.peerKind}}
+		}
+		if sp.stage != derived.NoStage {
+			if isEdge {
+				continue
+			}
+			key.Stage, key.Server = sp.stage, rollups.Node{Name: sp.peer, Kind: sp.peerKind}
 		}
 		if sp.consumes {
 			key.Client, key.Server = key.Server, key.Client

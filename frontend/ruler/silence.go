@@ -190,10 +190,6 @@ func (w *worker) enterVanished(all watches, namers []namer) {
 				namedBy[key] = rules
 			}
 			switch {
-			case name.Kind == vanished.FailedCalls:
-				if text != "" && before == "" {
-					w.log.Warn("rule does not see failed connections", n.kind, n.name, "at", n.at, "warning", text)
-				}
 			case text != "" && before == "":
 				w.log.Warn(n.kind+" names something that has no calls", n.kind, n.name, "at", n.at, "warning", text)
 			case text == "" && before != "":
@@ -243,7 +239,7 @@ func (s *state) silenceOf(o *rulefile.Objective) []string {
 func (t *tenantRules) countSilent(s *state, metrics *limits.Metrics) (n int) {
 	for rule := range t.Rules {
 		isSilent := func(name vanished.Name) bool {
-			return name.Kind != vanished.FailedCalls && s.Vanished[vanishedKey(name, rule.Requests)] != ""
+			return s.Vanished[vanishedKey(name, rule.Requests)] != ""
 		}
 		if len(s.Vanished) > 0 && slices.ContainsFunc(vanished.OfRule(rule, metrics), isSilent) {
 			n++

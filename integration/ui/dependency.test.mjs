@@ -119,7 +119,6 @@ test('a database that is down stays on the map, and its page shows the failed co
 test('the editor offers the failed connections of a database', async () => {
   await page.goto(`${app}/dependency?name=ledger&lookback=1h`);
   await page.getByRole('link', { name: 'Create alert: Errors over time' }).click();
-  await page.getByText('The error ratio counts only calls').waitFor();
   await page.getByRole('radio', { name: 'Failed connections' }).check();
   await page.locator('summary', { hasText: 'Query' }).click();
   // The service has a pool for another database too, so the query must name this one.

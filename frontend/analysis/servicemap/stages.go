@@ -64,7 +64,7 @@ func stageFailures(r *Rollups, peers traffic.StagePeers) []*stageFailure {
 	for _, edge := range slices.SortedFunc(maps.Keys(byEdge), func(a, b rollups.Key) int { return a.Compare(&b) }) {
 		f := byEdge[edge]
 		for period, calls := range entry(ofCalls, edge) {
-			f.points[period] = errorsBeyond(&f.points[period], calls.Errors)
+			f.points[period] = traffic.ErrorsBeyond(&f.points[period], calls.Errors)
 		}
 		if whole(f.points[0].Errors) > 0 {
 			failures = append(failures, f)
@@ -84,17 +84,6 @@ func (r *Rollups) addErrors(periods *[2]rollups.Point, s *rollups.Series) {
 		sum.ExtrapolatedErrors += p.ExtrapolatedErrors
 		sum.Sampled += p.Sampled
 	}
-}
-
-// errorsBeyond returns the errors of a point that exceed a number, as failed calls.
-func errorsBeyond(p *rollups.Point, counted float64) rollups.Point {
-	if p.Errors <= counted {
-		return rollups.Point{}
-	}
-	errors := p.Errors - counted
-	share := errors / p.Errors
-	extrapolated := share * p.ExtrapolatedErrors
-	return rollups.Point{Calls: errors, Errors: errors, Extrapolated: extrapolated, ExtrapolatedErrors: extrapolated, Sampled: share * p.Sampled}
 }
 
 // addFailures adds the failures of stages to the health of some calls. They count for its state, but not in its figures.

@@ -1,6 +1,5 @@
 // Package vanished finds the rules and objectives that name an operation, a peer or an environment without calls.
-// Such a rule is valid and evaluates without an error, but it no longer watches anything. It also finds the rules that
-// watch the failed calls of a database, but not its failed connections.
+// Such a rule is valid and evaluates without an error, but it no longer watches anything.
 //
 //	rule ─► Names ─► Watch: the last hour, and further back only for the names that it lacks ─► warning
 package vanished
@@ -32,8 +31,6 @@ const (
 	// The Value of these is a regular expression.
 	PeerPattern   Kind = "peer pattern"
 	CallerPattern Kind = "caller pattern"
-	// FailedCalls is a peer whose failed calls a rule counts. Its Value is empty if the rule is about all peers.
-	FailedCalls Kind = "failed calls"
 )
 
 // Name is something that a rule requires of its calls.
@@ -78,7 +75,7 @@ func standsForOthers(kind Kind, value string) bool {
 	switch kind {
 	case Operation:
 		return value == rollups.OtherOperations
-	case Peer, Caller, PeerPattern, CallerPattern, FailedCalls:
+	case Peer, Caller, PeerPattern, CallerPattern:
 		return value == rollups.OtherPeers
 	}
 	return !rollups.IsOneEnvironment(value)
@@ -105,7 +102,6 @@ func OfRule(rule *rulefile.Rule, metrics *limits.Metrics) []Name {
 		list.add(Operation, required["service"], required[promnames.LabelOperation]...)
 		list.addNodes(selector, required)
 		list.add(Environment, required["service"], required[promnames.LabelEnvironment]...)
-		list.addFailedCalls(selector, required)
 	}
 	return list
 }

@@ -24,22 +24,17 @@ var fieldsOf = map[Kind]rollups.Fields{
 	PeerPattern:   rollups.ByService,
 	CallerPattern: rollups.ByService,
 	Environment:   rollups.ByService | rollups.ByEnvironment,
-	FailedCalls:   rollups.ByService | rollups.ByOperation | rollups.ByStage | rollups.ByServer,
 }
 
-// read adds some hours to the histories of some names. It sends one request for each kind, and two for nodes
-// and for failed calls. Reading an hour twice does no harm.
+// read adds some hours to the histories of some names. It sends one request for each kind, and two for nodes.
+// Reading an hour twice does no harm.
 func (r reading) read(ctx context.Context, list []Name, from, to rollups.Minute) error {
-	for _, kind := range slices.Concat([]Kind{Operation, Environment, FailedCalls}, nodeKinds) {
+	for _, kind := range slices.Concat([]Kind{Operation, Environment}, nodeKinds) {
 		ofKind := slices.DeleteFunc(slices.Clone(list), func(n Name) bool { return n.Kind != kind })
 		if len(ofKind) == 0 {
 			continue
 		}
-		read := r.readCalls
-		if kind == FailedCalls {
-			read = r.readConnectors
-		}
-		if err := read(ctx, ofKind, from, to); err != nil {
+		if err := r.readCalls(ctx, ofKind, from, to); err != nil {
 			return err
 		}
 	}

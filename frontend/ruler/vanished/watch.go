@@ -34,8 +34,6 @@ type Source func(context.Context, *rollups.Request) (*rollups.Answer, error)
 // Watch follows the calls of some names. It is not safe for concurrent use.
 type Watch struct {
 	names map[Name]*history
-	// connectors says when each was last seen. It is filled only for names of the kind FailedCalls.
-	connectors map[link]map[connector]rollups.Minute
 	// The hours in [from, to) were read. Those before the last two were read only for the names without calls.
 	from, to rollups.Minute
 	// complete is set if there is no reason to read older hours.
@@ -81,7 +79,6 @@ func (w *Watch) restart(at rollups.Minute) {
 	for _, h := range w.names {
 		*h = history{}
 	}
-	w.connectors = map[link]map[connector]rollups.Minute{}
 	w.from, w.to, w.complete, w.piece = at, at, false, hour
 }
 
@@ -121,7 +118,7 @@ func (w *Watch) Update(ctx context.Context, src Source, rules *derived.Rules, no
 func (r reading) lookBack(ctx context.Context, oldest rollups.Minute) error {
 	var silent []Name
 	for n, h := range r.names {
-		if h.calls.last == 0 && n.Kind != FailedCalls {
+		if h.calls.last == 0 {
 			silent = append(silent, n)
 		}
 	}
@@ -153,9 +150,6 @@ func (w *Watch) Warning(n Name) (text string, known bool) {
 	switch {
 	case h == nil:
 		return "", true
-	case n.Kind == FailedCalls:
-		text = w.connectionsWarning(n)
-		return text, text != "" || w.complete
 	case h.calls.last == 0 && !w.complete:
 		return "", false
 	case !h.isVanished():
@@ -176,7 +170,7 @@ const earlierRelease = "an earlier release"
 // was renamed.
 func (w *Watch) NamedBy(n Name, before string) string {
 	switch h := w.names[n]; {
-	case h == nil || n.Kind == FailedCalls:
+	case h == nil:
 		return ""
 	case h.calls.last != 0 && !h.isVanished():
 		return w.rules

@@ -3,13 +3,16 @@ package vanished
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 var start = rollups.Of(time.Date(2025, 3, 20, 0, 0, 0, 0, time.UTC))
@@ -171,5 +174,57 @@ func TestVanishedNodes(t *testing.T) {
 		if !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s: got %q, want %q", selector, got, want)
 		}
+	}
+}
+
+// warningsOf returns the warnings about the first of a tenant's rules, one on each line.
+func warningsOf(t *testing.T, src Source, queries ...string) string {
+	t.Helper()
+	text := "groups:\n- name: g\n  rules:\n"
+	for i, query := range queries {
+		text += "  - {alert: A" + strconv.Itoa(i) + ", expr: " + strconv.Quote(query) + "}\n"
+	}
+	set, err := rulefile.Parse([]rulefile.File{{Text: text}}, rulefile.Defaults{Interval: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all []Name
+	for rule := range set.Rules {
+		all = append(all, OfRule(rule, &limits.Metrics{})...)
+	}
+	w := NewWatch(all)
+	done, err := w.Update(t.Context(), src, nil, start, func() bool { return true })
+	if !done || err != nil {
+		t.Fatal(done, err)
+	}
+	var warnings []string
+	for _, n := range OfRule(set.Groups[0].Rules[0], &limits.Metrics{}) {
+		warning, known := w.Warning(n)
+		if !known {
+			t.Errorf("no verdict about %v", n)
+		}
+		if warning != "" {
+			warnings = append(warnings, warning)
+		}
+	}
+	return strings.Join(warnings, "\n")
+}
+
+// steady returns a Source that has a call of each key in every hour.
+func steady(operations, edges []rollups.Key) Source {
+	return func(_ context.Context, r *rollups.Request) (*rollups.Answer, error) {
+		keys := operations
+		if r.Subject == rollups.Edges {
+			keys = edges
+		}
+		a := &rollups.Answer{}
+		for _, k := range keys {
+			s := rollups.Series{Key: k.Only(r.By)}
+			for m := r.From; m < r.To; m += hour {
+				s.Points = append(s.Points, rollups.Point{Minute: m, Calls: 1})
+			}
+			a.Series = append(a.Series, s)
+		}
+		return a, r.Check()
 	}
 }

@@ -145,9 +145,6 @@ function Editor({ rules, old }: { rules: Rules; old?: StoredRule }) {
         {step === 0 && service && (draft.choice !== 'query' || !service.service.name) && <ServiceFields subject={service} operations={known?.operations ?? []} set={setSubject} />}
         {step === 0 && <EnvironmentField form={form} />}
         {step === 0 && <What form={form} measures={measures} query={text} offers={{ query: !old?.objective, objective: service !== undefined && !old?.alert }} />}
-        {measure?.key === 'errors' && measures.some((m) => m.key === 'connections') && (
-          <Banner>The error ratio counts only calls, and a service without a connection may make none. To hear of an outage, also create an alert on <b>Failed connections</b>.</Banner>
-        )}
         {isObjective && known?.serviceNamespaces && <Banner>An SLO counts the services of this name in all namespaces together.</Banner>}
         {isObjective && !requests && row?.now.httpErrors ? <Banner>Some of these calls have failed without the error status. The charts count them as errors, and an SLO does not.</Banner> : null}
         {step === 1 && <When form={form} query={text} proposal={proposal?.why} />}
