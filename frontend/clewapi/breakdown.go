@@ -41,6 +41,14 @@ func (a *api) breakdown(r *http.Request, t tenant.ID) (answerer, error) {
 	req.Rules = a.fe.Derived(t)
 	req.AllEnvironments = frontend.AllEnvironments
 	req.Cache = a.joined
+	for _, side := range []*breakdown.Selection{&req.Selection, req.Baseline} {
+		if side == nil {
+			continue
+		}
+		if side.Overrules, err = a.overrulesWithin(frontend.AllEnvironments(r.Context()), t, rangeOf(side.Start, side.End), &out.answer); err != nil {
+			return nil, err
+		}
+	}
 	found, err := breakdown.Compute(r.Context(), a.q, t, req)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/tracediff"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/pasted"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -82,6 +83,9 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	if req.traces[1] == nil {
 		finder := tracediff.Finder{Querier: a.q, Tenant: t, RestsOn: out.addCompleteness}
+		finder.Overrules = func(within storage.TimeRange, service string) (traffic.Overrules, error) {
+			return a.overrulesWithin(ctx, t, within, &out.answer, service)
+		}
 		finder.MaxRange, finder.MaxResults = a.fe.SearchLimits(t)
 		if most := a.fe.MaxMetricsRange(t); most > 0 && (finder.MaxRange == 0 || most < finder.MaxRange) {
 			finder.MaxRange = most
@@ -127,7 +131,11 @@ func (a *api) treeOf(ctx context.Context, t tenant.ID, ids []trace.ID, span trac
 	if found == nil {
 		return nil, notCompared(fmt.Sprintf("no spans of trace %s are stored", ids[0]), &c)
 	}
-	tree := tracediff.NewTree(found, a.fe.Derived(t))
+	overrules, err := a.overrulesOf(ctx, t, found, out)
+	if err != nil {
+		return nil, err
+	}
+	tree := tracediff.NewTree(found, a.fe.Derived(t), overrules)
 	if span.IsZero() {
 		return tree, nil
 	}

@@ -152,7 +152,6 @@ func (a *api) errorsRequest(ctx context.Context, t tenant.ID, v url.Values, out 
 		s.reader.AddUnanswered(req.Overrules)
 		return req, "", nil
 	}
-	req.RefusedCalls = true // with a role, the counts are those of failed requests
 	probes, err := failedProbes(ctx, t, s, out)
 	s.reader.AddUnanswered(req.Overrules) // only now has it read all services
 	switch {

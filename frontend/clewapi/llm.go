@@ -8,9 +8,11 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/genai"
 	"github.com/clewtrace/clew/frontend/analysis/llm"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/pasted"
 	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 const (
@@ -52,6 +54,7 @@ func (a *api) languageModels(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	longest, maxTraces := a.fe.SearchLimits(t)
 	source := llm.Source{Prices: a.fe.Prices(), Reader: &genai.Reader{Tenant: t, Rules: a.fe.Derived(t), MaxTraces: maxTraces, MaxSpans: a.cfg.LLM.MaxSpans, OnRead: out.addCompleteness, Querier: a.q}}
+	source.OverrulesOf = func(whole *trace.Trace) (traffic.Overrules, error) { return a.overrulesOf(ctx, t, whole, out) }
 
 	switch text, conversation := v.Get("trace"), v.Get("conversation"); {
 	case text != "" && conversation != "":
@@ -79,6 +82,9 @@ func (a *api) languageModels(r *http.Request, t tenant.ID) (answerer, error) {
 		req.Only[i] = v.Get(name)
 	}
 	if req.Rows, err = numberParam(v, "rows", defaultLLMRows, maxLLMRows); err != nil {
+		return nil, err
+	}
+	if source.Overrules, err = a.overrulesWithin(ctx, t, rangeOf(req.Start, req.End), out); err != nil {
 		return nil, err
 	}
 	found, err := source.Overview(ctx, req)

@@ -1,6 +1,7 @@
 package clewapi
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/engine/errorkind"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -64,9 +66,9 @@ func (a *api) outcomes(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, frontend.NotFoundError(&out.completeness)
 	}
 	out.Models = genai.MayBeIn(found)
-	overrules, err := traffic.OverrulesOfTrace(ctx, a.q, t, a.fe.Traffic(t), found)
+	overrules, err := a.overrulesOf(ctx, t, found, &out.answer)
 	out.add(memory.Of(ctx), found, overrules)
-	return out, out.unlessRefused(err, traffic.LacksOverrules)
+	return out, err
 }
 
 func (out *outcomesAnswer) add(account *memory.Account, t *trace.Trace, overrules traffic.Overrules) {
@@ -106,4 +108,17 @@ func rootCauseOf(s ptrace.Span) string {
 		}
 	}
 	return errorkind.RootCause(stack)
+}
+
+// overrulesWithin returns what the tenant's rules make of the outcomes of the spans that start in a time range, in some
+// services or in all.
+func (a *api) overrulesWithin(ctx context.Context, t tenant.ID, within storage.TimeRange, out *answer, services ...string) (traffic.Overrules, error) {
+	overrules, err := traffic.OverrulesWithin(ctx, a.q, t, a.fe.Traffic(t), within, services)
+	return overrules, out.unlessRefused(err, traffic.LacksOverrules)
+}
+
+// overrulesOf is overrulesWithin for the spans of a trace, in all environments.
+func (a *api) overrulesOf(ctx context.Context, t tenant.ID, whole *trace.Trace, out *answer) (traffic.Overrules, error) {
+	overrules, err := traffic.OverrulesOfTrace(frontend.AllEnvironments(ctx), a.q, t, a.fe.Traffic(t), whole)
+	return overrules, out.unlessRefused(err, traffic.LacksOverrules)
 }

@@ -60,6 +60,11 @@ func (a *api) searchedSpans(ctx context.Context, t tenant.ID, v url.Values, out 
 	if err := a.findService(ctx, t, v, &s, out); err != nil {
 		return s, "", err
 	}
+	if s.service != nil && s.outcome != "" && s.role == "" && v.Get("match") == "trace" {
+		if err := s.readOverrules(ctx, t, out); err != nil {
+			return s, "", err
+		}
+	}
 	pipeline, err = searchPipeline(v, s, tags)
 	return s, pipeline, err
 }

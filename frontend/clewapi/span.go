@@ -118,7 +118,6 @@ func (a *api) span(r *http.Request, t tenant.ID) (answerer, error) {
 		}
 	}
 	req := errorgroups.Request{Rules: a.fe.Derived(t), Start: start, End: start.Add(time.Millisecond), Service: s.Service, Part: stored.is, Traces: stored.selection.Sample}
-	req.RefusedCalls = true
 	_, req.MaxTraces = a.fe.SearchLimits(t)
 	if req.Overrules, err = reader.Overrules(ctx, t, sender.Name); err != nil {
 		return nil, err

@@ -431,11 +431,16 @@ func (c *spanCount) countErrors(ctx context.Context) error {
 }
 
 func (c *spanCount) countModelCalls(ctx context.Context) error {
-	if c.outcome != "" && c.outcome != derived.OutcomeFailed {
-		return frontend.BadParam("outcome", "%s: with llm, want failed", c.outcome)
+	if c.outcome == derived.OutcomeOK {
+		return frontend.BadParam("outcome", "ok: with llm, want failed, refused or cancelled")
+	}
+	overrules, err := c.overrulesWithin(ctx, c.tenant, c.list.within, &c.out.answer)
+	if err != nil {
+		return err
 	}
 	_, maxTraces := c.fe.SearchLimits(c.tenant)
 	reader := genai.Reader{Querier: c.q, Tenant: c.tenant, Rules: c.fe.Derived(c.tenant), MaxTraces: maxTraces, MaxSpans: c.cfg.LLM.MaxSpans, OnRead: c.out.addCompleteness}
+	reader.Overrules = overrules
 	read, err := reader.Scan(ctx, c.list.within, true, func(s *genai.Span) error {
 		names := llm.NamesOf(s)
 		for i, dimension := range llm.Dimensions {
@@ -443,7 +448,7 @@ func (c *spanCount) countModelCalls(ctx context.Context) error {
 				return nil
 			}
 		}
-		if s.Call && (s.Failed || c.outcome == "") {
+		if s.Call && (s.Outcome == c.outcome || c.outcome == "") {
 			c.add(spans.Counted{Trace: s.Trace, ID: s.ID, Start: s.Start, End: s.End, Weight: s.Weight})
 		}
 		return nil

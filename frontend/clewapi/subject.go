@@ -31,6 +31,8 @@ type subject struct {
 	role derived.Role
 	// outcome is empty if the request names none. Only calls and withOutcome select by it.
 	outcome derived.Outcome
+	// overrules is set if the outcome is that of the spans of any service.
+	overrules *traffic.Overrules
 	// operation has TraceQL conditions. It is empty if the request names none.
 	operation []string
 	// kind is the span kind among those conditions, or empty.
@@ -108,6 +110,8 @@ func (s subject) withOutcome() []string {
 	switch {
 	case s.outcome == "":
 		return nil
+	case s.overrules != nil:
+		return []string{s.overrules.Outcome(s.outcome)}
 	case s.service == nil:
 		return []string{derived.OutcomeCondition(s.outcome)}
 	}
@@ -140,8 +144,16 @@ func (a *api) findService(ctx context.Context, t tenant.ID, v url.Values, s *sub
 		err = out.unlessRefused(err, "the service's sidecars and roles are not known")
 	} else if s.role != "" {
 		err = frontend.BadParam("role", "depends on the other spans of a service: give service too")
+	} else if s.outcome != "" {
+		err = s.readOverrules(ctx, t, out)
 	}
 	return err
+}
+
+func (s *subject) readOverrules(ctx context.Context, t tenant.ID, out *answer) error {
+	all, err := s.reader.Overrules(ctx, t)
+	s.overrules = &all
+	return out.unlessRefused(err, traffic.LacksOverrules)
 }
 
 // profileOf returns the profile of a service. Without withRoles, it may know only the names of its spans.

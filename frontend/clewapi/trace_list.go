@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/listing"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
-	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -112,7 +112,7 @@ func (a *api) listRequest(v url.Values, t tenant.ID) (l listRequest, err error) 
 	if err != nil {
 		return l, err
 	}
-	l.within = storage.TimeRange{Start: uint64(start.UnixNano()), End: uint64(end.UnixNano())}
+	l.within = rangeOf(start, end)
 	if v.Get("end") == "" {
 		l.within.End = frontend.OpenEnd(l.within.End, end)
 	}
@@ -129,6 +129,10 @@ func (a *api) listRequest(v url.Values, t tenant.ID) (l listRequest, err error) 
 	}
 	l.outcomes, err = frontend.BoolParam(v, "outcomes")
 	return l, err
+}
+
+func rangeOf(start, end time.Time) storage.TimeRange {
+	return storage.TimeRange{Start: uint64(start.UnixNano()), End: uint64(end.UnixNano())}
 }
 
 // listTraces fills out with the traces in which one span satisfies all of the TraceQL conditions.
@@ -244,8 +248,8 @@ func (a *api) addOutcomes(ctx context.Context, t tenant.ID, l listRequest, out *
 		}
 	}
 	slices.Sort(services)
-	overrules, err := traffic.OverrulesWithin(ctx, a.q, t, a.fe.Traffic(t), within, slices.Compact(services))
-	if err := out.unlessRefused(err, traffic.LacksOverrules); err != nil {
+	overrules, err := a.overrulesWithin(ctx, t, within, &out.answer, slices.Compact(services)...)
+	if err != nil {
 		return err
 	}
 	outcomes, read, err := listing.Outcomes(ctx, a.listReader(t, out), listing.Rules{Derived: a.fe.Derived(t), Overrules: overrules}, matches, within)

@@ -62,6 +62,38 @@ test('Errors has the failures, and the refusals apart', async () => {
   await follow(f.page.getByRole('link', { name: '18 spans' }), 18);
 });
 
+test('Errors only, the badges and the tab Failed agree', async () => {
+  await f.open('/search?service=library');
+  await f.page.getByLabel('Errors only').check();
+  await f.page.getByRole('button', { name: 'Find traces' }).click();
+  await f.page.getByRole('heading', { name: '2 traces', exact: true }).waitFor();
+  await f.open('/search?service=orders&tags=error%3Dtrue');
+  await f.page.getByRole('heading', { name: '18 traces', exact: true }).waitFor();
+  await f.open(`/search?traceID=${traceID('a404', 8)}&traceID=${traceID('b', 0)}`);
+  await f.page.locator('a.trace-row').nth(1).waitFor();
+  assert.deepEqual((await f.page.locator('.trace-row .badge').allInnerTexts()).map((text) => text.trim()).sort(), ['200', 'Failed']);
+  await f.open('/errors?service=web');
+  await f.page.locator('.errors-sum').getByRole('link', { name: '2 spans' }).waitFor();
+});
+
+test('both downloads of a trace have its spans once, and its errors', async () => {
+  const files = [];
+  for (const id of [traceID('a404', 8), traceID('b', 0)]) {
+    await f.open(`/trace/${id}?view=json`);
+    for (const [form, mark] of [['OTLP', '"resourceSpans"'], ['Jaeger', '"traceID"']]) {
+      await f.page.getByRole('button', { name: form }).click();
+      await f.page.locator('.json-line', { hasText: mark }).first().waitFor();
+      const [download] = await Promise.all([f.page.waitForEvent('download'), f.page.getByRole('button', { name: 'Download' }).click()]);
+      files.push(await download.path());
+    }
+  }
+  await f.open('/upload');
+  await f.page.locator('input[type=file]').setInputFiles(files);
+  const counts = async (name) => (await f.page.getByRole('row', { name }).getByRole('cell').allInnerTexts()).slice(-2).map(Number);
+  await f.page.getByRole('row', { name: /orders/ }).waitFor();
+  assert.deepEqual([await counts(/web/), await counts(/orders/)], [[3, 0], [1, 1]]);
+});
+
 test('the trace page and Explore go by the outcome, not by the status', async () => {
   const details = () => f.page.getByRole('complementary', { name: 'Span details' });
   await f.open(`/trace/${traceID('a404', 8)}`);

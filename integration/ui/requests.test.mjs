@@ -216,7 +216,7 @@ test("a customer's failed requests are found wherever they failed, and Explore g
 
   const address = page.url();
   await click('link', 'Open in Explore');
-  assert.equal(param('q'), '{ .customer.id = "c-007" } && { status = error }');
+  assert.equal(param('q'), '{ .customer.id = "c-007" } && { span:outcome = "failed" }');
   await click('link', 'Open in Traces');
   assert.equal(page.url(), address);
 

@@ -77,6 +77,10 @@ for (const [user, seesBank] of [['ann', true], ['tim', false]]) {
     await nav.getByRole('link', { name: 'Map' }).click();
     await page.locator('.map-box.database').click();
     await check((name) => `SELECT secret_of_${name} FROM t WHERE id = ?`);
+    const shares = await page.locator('.statements .share').allInnerTexts();
+    assert.deepEqual(shares.map(parseFloat), seesBank ? [50, 50] : []);
+    assert.equal(await page.getByText('external services are hidden from you, except in the namespace cart').count(), seesBank ? 0 : 1);
+    assert.equal(await nav.getByRole('link', { name: 'Usage' }).count(), seesBank ? 1 : 0);
 
     await nav.getByRole('link', { name: 'Models' }).click();
     await check((name) => `model_secret_of_${name}`);
@@ -88,6 +92,12 @@ for (const [user, seesBank] of [['ann', true], ['tim', false]]) {
       await page.goto(`${app}/${list}values=all`);
       await check((name) => new RegExp(`^model_secret_of_${name}$`));
     }
+
+    await page.goto(`${app}/errors?outcome=refused`);
+    await page.locator('.errors-none').getByText(seesBank ? 'No span was refused' : 'Refusals and cancellations are hidden from you').waitFor();
+    await page.goto(`${app}/trace/${traceId}?view=logs`);
+    await page.getByText(seesBank ? 'This trace has no log records' : 'Log records are hidden from you').waitFor();
+    assert.equal(await page.getByText('has no log records').count(), seesBank ? 1 : 0);
 
     await page.goto(`${app}/models?end=1000000000000000`);
     await page.getByRole('button', { name: 'Go to the newest spans' }).click();

@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -40,6 +41,8 @@ type Selection struct {
 	// Spans must not have an `order by` stage.
 	Spans      *traceql.Pipeline
 	Start, End time.Time
+	// Overrules says which spans count with another outcome than their own.
+	Overrules traffic.Overrules
 }
 
 func (s Selection) within() storage.TimeRange {

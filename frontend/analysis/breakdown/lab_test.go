@@ -102,7 +102,7 @@ func (l *fixture) request(query string) Request {
 	if err != nil {
 		l.Fatal(err)
 	}
-	return Request{Selection: Selection{q.Pipeline, l.start, l.start.Add(time.Hour)}, Limits: Limits(frontend.DefaultConfig().Breakdown)}
+	return Request{Selection: Selection{Spans: q.Pipeline, Start: l.start, End: l.start.Add(time.Hour)}, Limits: Limits(frontend.DefaultConfig().Breakdown)}
 }
 
 // compute returns a breakdown, after checking that its critical times add up.

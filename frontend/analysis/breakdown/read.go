@@ -143,7 +143,7 @@ func (j *job) readPage(ctx context.Context, side int, s *sample, page []listedTr
 	var loaded spanTree
 	for i := 0; i < len(page) && err == nil; i++ {
 		if found[i].spans != nil {
-			loaded.load(found[i].spans)
+			loaded.load(found[i].spans, s.Overrules)
 			j.addTrace(side, &page[i], &loaded)
 			j.tree.endTrace(&page[i])
 		}

@@ -9,7 +9,9 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
@@ -37,7 +39,8 @@ type spanFields struct {
 	start     uint64
 	duration  int64
 	statement string
-	failed    bool
+	outcome   derived.Outcome // the span's own, because the tenant's rules may change while it is cached
+	code      derived.Code
 	resent    bool // an HTTP client has marked it as a repeated attempt
 	// left and parentLeft are nested set numbers, which identify the span and its parent.
 	left, parentLeft int
@@ -72,6 +75,7 @@ func newReadTrace(m *traceql.TraceMatch, staged map[spanKey]bool) (t readTrace) 
 // span is a span of the trace that is being added.
 type span struct {
 	spanFields
+	failed bool
 	// children are sorted by start time.
 	children []int32
 	// begin and end are nanoseconds since the start of the request. critical is the time that the span
@@ -94,11 +98,13 @@ type spanTree struct {
 }
 
 // load replaces the spans.
-func (t *spanTree) load(read []spanFields) {
+func (t *spanTree) load(read []spanFields, overrules traffic.Overrules) {
 	t.list = slices.Grow(t.list[:0], len(read))[:len(read)]
 	t.links.LinkNumbers(len(read), func(i int) (left, parentLeft int64) { return int64(read[i].left), int64(read[i].parentLeft) })
 	for i := range read {
-		t.list[i] = span{spanFields: read[i], children: t.links.Children(i)}
+		s := &read[i]
+		outcome := overrules.Of(s.service, s.operation, s.outcome, s.code)
+		t.list[i] = span{spanFields: *s, failed: outcome == derived.OutcomeFailed, children: t.links.Children(i)}
 	}
 	t.links.SortSiblings(t.compareStarts)
 	t.roots = t.links.Children(spans.None)
@@ -119,7 +125,7 @@ func fieldsOf(of *spans.Span) spanFields {
 	return spanFields{
 		label: label{service: cmp.Or(of.Service, trace.UnknownService), namespace: of.Namespace, operation: of.Operation, peer: peer, system: system, kind: of.Kind},
 		id:    of.ID, start: of.Start, duration: trace.Duration(of.Start, of.End),
-		statement: of.Text(semconv.DBQuery), failed: of.Failed(), resent: of.Number(semconv.ResendCount) > 0,
+		statement: of.Text(semconv.DBQuery), outcome: of.Outcome(), code: of.Code(), resent: of.Number(semconv.ResendCount) > 0,
 		left: int(of.Left), parentLeft: int(of.ParentLeft),
 	}
 }

@@ -44,8 +44,6 @@ type Request struct {
 	Overrules traffic.Overrules
 	// Outcome may be refused or cancelled, to group the spans with that outcome instead of the errors.
 	Outcome derived.Outcome
-	// RefusedCalls also lists the refused calls that their callers have marked as errors.
-	RefusedCalls bool
 	// Now is the current time, or zero. End may be later.
 	Now time.Time
 	// Before is the length of the lookback period before Start. A group that does not occur in it is New.

@@ -30,8 +30,6 @@ func (r *Request) ownErrors() string {
 		return r.Overrules.Correct(traffic.Either(errorkind.Refused, errorkind.And(errorkind.Inner, errors)), derived.OutcomeRefused)
 	case !r.wantsErrors():
 		return r.withOutcome()
-	case !r.RefusedCalls:
-		errors = errorkind.And(errors, "!("+errorkind.Refused+")")
 	}
 	return r.Overrules.Correct(errors, derived.OutcomeFailed)
 }
@@ -46,10 +44,7 @@ func (r *Request) withOutcome() string {
 
 // endedLike is withOutcome, and also selects the spans of a group that count with that outcome without having it.
 func (r *Request) endedLike(g *Group) string {
-	switch {
-	case r.wantsErrors() && r.RefusedCalls && g.Refused:
-		return traffic.Either(r.withOutcome(), errorkind.RefusedCall)
-	case r.wantsRefusals() && g.Code == "":
+	if r.wantsRefusals() && g.Code == "" {
 		return traffic.Either(r.withOutcome(), errorkind.Inner)
 	}
 	return r.withOutcome()
@@ -131,8 +126,6 @@ func (r *Request) judged(id trace.ID, m *traceql.SpanMatch) span {
 		s.failed = true
 	case own != outcome:
 		s.clearErrors()
-	case r.wantsErrors() && r.RefusedCalls && s.isRefused && s.IsCall() && !s.Unmarked:
-		s.failed = true
 	case r.wantsRefusals() && s.isInner:
 		s.failed = own == derived.OutcomeFailed
 	case !r.wantsErrors() || own != derived.OutcomeOK && own != derived.OutcomeUnknown:

@@ -43,8 +43,6 @@ func logLine(s ptrace.Span, level, text string) ptrace.SpanEvent {
 	return e
 }
 
-func withRefusedCalls(f *finder) { f.RefusedCalls = true }
-
 func TestWordsAndCodes(t *testing.T) {
 	inEveryWay(t, func(t *testing.T, l *fixture) {
 		for _, flush := range []bool{true, false} {
@@ -72,15 +70,13 @@ func TestWordsAndCodes(t *testing.T) {
 			logLine(panicked, "ERROR", "response failed").Attributes().PutStr("classification", "Status code: 500")
 			l.Push("a", flush)
 		}
-		a := l.find(t.Context(), withRefusedCalls)
-		const want = `2 HTTP 403|HTTP 403|
-2 HTTP 500|HTTP 500|
+		a := l.find(t.Context(), nil)
+		const want = `2 HTTP 500|HTTP 500|
 2 HTTP 502|HTTP 502|
 2 HTTP 503|HTTP 503|no healthy instance was ready for the call (UH)
 2 HTTP 503|HTTP 503|the circuit breaker refused the call (UO)
 2 gRPC INTERNAL|RpcError|terminated
 2 gRPC INTERNAL|gRPC INTERNAL|no ratings
-2 gRPC NOT_FOUND|RpcError|terminated
 2 gRPC UNAVAILABLE|RpcError|terminated
 2 |Aborted|no such item
 2 |IllegalStateException|cannot total order <*>
@@ -93,8 +89,9 @@ func TestWordsAndCodes(t *testing.T) {
 				t.Errorf("%s finds %d of %d spans", g.Query, n, g.Count)
 			}
 		}
-		if got := l.find(t.Context(), nil).Spans; got != a.Spans-4 {
-			t.Errorf("without refused calls, %d of %d spans are left", got, a.Spans)
+		refused := l.find(t.Context(), func(f *finder) { f.Outcome = derived.OutcomeRefused })
+		if got := worded(refused.Groups); got != "2 HTTP 403|HTTP 403|\n2 gRPC NOT_FOUND|RpcError|terminated" {
+			t.Errorf("the refused calls are\n%s", got)
 		}
 	})
 }

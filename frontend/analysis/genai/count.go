@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/tenant/prices"
 )
@@ -175,7 +176,9 @@ func (t Tokens) clamped() Tokens {
 type Usage struct {
 	Calls  float64 `json:"calls"`
 	Errors float64 `json:"errors"`
-	Tokens Tokens  `json:"tokens"`
+	// Refused calls, such as those with a provider's 429, are not among the Errors.
+	Refused float64 `json:"refused,omitempty"`
+	Tokens  Tokens  `json:"tokens"`
 	// Cost is a lower bound if there are CallsWithoutUsage, CallsWithZeroTokens, CallsWithUnknownUsage or
 	// UnexplainedTokens, and then so are Tokens. It also leaves out UnpricedTokens.
 	Cost float64 `json:"cost"`
@@ -195,7 +198,8 @@ type Usage struct {
 func (u *Usage) Add(o *Usage, weight float64) {
 	add := func(a, b float64) float64 { return a + weight*b }
 	*u = Usage{
-		add(u.Calls, o.Calls), add(u.Errors, o.Errors), u.Tokens.combine(o.Tokens, add), add(u.Cost, o.Cost), add(u.UnpricedTokens, o.UnpricedTokens),
+		add(u.Calls, o.Calls), add(u.Errors, o.Errors), add(u.Refused, o.Refused),
+		u.Tokens.combine(o.Tokens, add), add(u.Cost, o.Cost), add(u.UnpricedTokens, o.UnpricedTokens),
 		add(u.CallsWithoutUsage, o.CallsWithoutUsage), add(u.CallsWithZeroTokens, o.CallsWithZeroTokens),
 		add(u.CallsWithUnknownUsage, o.CallsWithUnknownUsage), add(u.UnexplainedTokens, o.UnexplainedTokens),
 	}
@@ -207,7 +211,7 @@ func (u *Usage) mayLackTokens() bool {
 }
 
 // LacksUsage reports whether the span counts in Usage.CallsWithoutUsage.
-func (s *Span) LacksUsage() bool { return s.Call && !s.Failed && s.counts == countsMissing }
+func (s *Span) LacksUsage() bool { return s.Call && !s.GotError() && s.counts == countsMissing }
 
 // Usage returns what the span adds to the totals, without its weight. If the list has no price for its
 // model, or the call has no counts or only zeros, the cost is what the span has reported, provided that the currency
@@ -216,13 +220,16 @@ func (s *Span) Usage(list *Prices) Usage {
 	u := Usage{Tokens: s.Tokens}
 	if s.Call {
 		u.Calls, u.UnexplainedTokens = 1, s.unexplained
-		if s.Failed {
+		switch s.Outcome {
+		case derived.OutcomeFailed:
 			u.Errors = 1
+		case derived.OutcomeRefused:
+			u.Refused = 1
 		}
 		if s.LacksUsage() {
 			u.CallsWithoutUsage = 1
 		}
-		if !s.Failed && s.counts == countsZero {
+		if !s.GotError() && s.counts == countsZero {
 			u.CallsWithZeroTokens = 1
 		}
 		if len(s.Unknown) > 0 {

@@ -25,7 +25,9 @@ func nestRepeats(spans []Span) {
 		spans[indexes[child]].Parent = indexes[repeat]
 		isNested = true
 		call := &spans[indexes[child]]
-		call.Failed = call.Failed || spans[indexes[repeat]].Failed
+		if other := &spans[indexes[repeat]]; other.GotError() && !call.GotError() {
+			call.Outcome = other.Outcome
+		}
 	}
 	if isNested {
 		putAncestorsFirst(spans)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -52,7 +53,10 @@ func (r *Reader) query(a *attributes, identities bool) string {
 	}
 	list := []string{"status, resource.service.name, span:weight, nestedSetLeft, nestedSetRight, nestedSetParent", scopeName, semconv.Fields(a.known)}
 	if !r.ByStatus {
-		list = append(list, "span:outcome")
+		list = append(list, spans.OutcomeFields)
+	}
+	if !r.Overrules.IsEmpty() {
+		list = append(list, "span:operation")
 	}
 	if r.Environments {
 		list = append(list, environmentField)
@@ -71,6 +75,8 @@ type Reader struct {
 	Rules   *derived.Rules
 	// ByStatus has only the error status fail a call, whatever its outcome is.
 	ByStatus bool
+	// Overrules has those of the time range that is read.
+	Overrules traffic.Overrules
 	// MaxTraces is limits.query.max_results. 0 means unlimited.
 	MaxTraces int
 	// MaxSpans is about how many spans all calls of Scan may read together.
@@ -221,11 +227,11 @@ func (s *scan) add(ctx context.Context, page []traceql.TraceMatch) error {
 		}
 	}
 	return s.EachTrace(ctx, crossing, func(t *trace.Trace) error {
-		list, err := OfTrace(t)
+		list, err := OfTrace(t, s.Overrules)
 		for i := range list {
 			if match := found[t.ID][list[i].ID]; match != nil { // these depend on the tenant's rules
 				list[i].Weight, list[i].Environment = match.Weight, match.Environment
-				list[i].Failed = match.Failed
+				list[i].Outcome = match.Outcome
 			}
 		}
 		return cmp.Or(err, s.visitAll(list))
@@ -253,8 +259,9 @@ func (s *scan) ofMatch(t *traceql.TraceMatch) []Span {
 	list := make([]Span, len(found))
 	for i := range found {
 		m := &found[i]
+		outcome := s.Overrules.Of(cmp.Or(m.Service, trace.UnknownService), m.Operation, m.Outcome(), m.Code())
 		list[i] = Span{Trace: t.ID, ID: m.ID, Start: m.Start, End: max(m.Start, m.End), Service: m.AsText(semconv.ServiceName),
-			Environment: m.AsText(environmentField), Failed: hasFailed(m.Outcome()), Weight: m.Weight, Parent: s.tree.Parent(i), parentID: derived.ParentNumbered(m.ParentLeft)}
+			Environment: m.AsText(environmentField), Outcome: outcome, Weight: m.Weight, Parent: s.tree.Parent(i), parentID: derived.ParentNumbered(m.ParentLeft)}
 		list[i].read(&fields{facts: s.facts, name: m.Name, scope: m.AsText(scopeName), get: m.AsText, unknown: s.unknown})
 	}
 	count(list)

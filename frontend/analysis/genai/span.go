@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -22,8 +23,8 @@ type Span struct {
 	ID         trace.SpanID
 	Start, End uint64
 	Service    string
-	// Failed also holds for a refusal, such as a provider's 429, because most libraries record no code that tells the two apart.
-	Failed bool
+	// Outcome is what the tenant's rules make of the span's own.
+	Outcome derived.Outcome
 	// Environment is set only by a Reader with Environments.
 	Environment string
 	// Weight is how many spans this one stands for.
@@ -67,8 +68,9 @@ func (s *Span) hasModelOf(o *Span) bool {
 	return s.ResponseModel == o.ResponseModel && s.RequestModel == o.RequestModel || s.Model() == o.Model()
 }
 
-func hasFailed(o derived.Outcome) bool {
-	return o == derived.OutcomeFailed || o == derived.OutcomeRefused
+// GotError reports whether the span has failed or was refused, so that no tokens are to be expected.
+func (s *Span) GotError() bool {
+	return s.Outcome == derived.OutcomeFailed || s.Outcome == derived.OutcomeRefused
 }
 
 func (s *Span) isModel() bool { return s.Kind == Chat || s.Kind == Embedding }
@@ -161,7 +163,7 @@ func fieldsOf(span ptrace.Span, scope string) *fields {
 }
 
 // OfTrace returns the counted spans of a whole trace, ancestors first. Each has the weight 1.
-func OfTrace(t *trace.Trace) ([]Span, error) {
+func OfTrace(t *trace.Trace, overrules traffic.Overrules) ([]Span, error) {
 	var tree spans.Tree
 	tree.LinkTrace(t)
 	type visit struct {
@@ -174,7 +176,7 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 	}
 	var all []Span
 	scopes := map[int32]string{}
-	endings := derived.EndingsOf(t)
+	endingOf := overrules.InTrace(t)
 	for ; len(queue) > 0; queue = queue[1:] {
 		i, parent := int(queue[0].span), queue[0].parent
 		raw := &t.Spans[i]
@@ -183,8 +185,9 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 			if err != nil {
 				return nil, err
 			}
+			outcome, _ := endingOf(i, decoded)
 			s := Span{Trace: t.ID, ID: raw.ID, Start: raw.Start, End: max(raw.Start, raw.End), Service: strings.Clone(t.Service(raw)),
-				Failed: hasFailed(endings.Of(i, decoded).Outcome()), Weight: 1, Parent: parent, Index: i, parentID: derived.ParentNumbered(int64(tree.Parent(i)))}
+				Outcome: outcome, Weight: 1, Parent: parent, Index: i, parentID: derived.ParentNumbered(int64(tree.Parent(i)))}
 			if _, ok := scopes[raw.Scope]; !ok {
 				scopes[raw.Scope] = trace.DecodeScope(t, int(raw.Scope)).Scope().Name()
 			}

@@ -14,14 +14,18 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/genai"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant/prices"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Source is what a request reads from.
 type Source struct {
 	*genai.Reader
 	Prices *prices.List
+	// OverrulesOf returns those of a trace in a transcript.
+	OverrulesOf func(*trace.Trace) (traffic.Overrules, error)
 }
 
 func timeRange(start, end time.Time) storage.TimeRange {

@@ -234,8 +234,8 @@ func TestMetricOfFailuresGoesByStatus(t *testing.T) {
 			t.Errorf("%s: %v, want %v", matcher, got, want)
 		}
 	}
-	if got := l.overview().Total.Errors; got != 4 {
-		t.Errorf("the page has %v errors, want all but the cancelled call", got)
+	if got := l.overview().Total; got.Errors != 2 || got.Refused != 2 {
+		t.Errorf("the page has %v failed and %v refused calls, want 2 of each", got.Errors, got.Refused)
 	}
 }
 

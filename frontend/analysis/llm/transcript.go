@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -126,7 +127,11 @@ func (t *transcriber) finish() *Transcript {
 }
 
 func (t *transcriber) addTrace(ctx context.Context, whole *trace.Trace) error {
-	spans, err := genai.OfTrace(whole)
+	overrules, err := t.OverrulesOf(whole)
+	if err != nil {
+		return err
+	}
+	spans, err := genai.OfTrace(whole, overrules)
 	if err != nil {
 		return err
 	}
@@ -204,8 +209,8 @@ func (t *transcriber) addStep(whole *trace.Trace, s *genai.Span, repeater bool) 
 	if s.Counts() {
 		step.Usage = &usage
 	}
-	if s.Failed {
-		step.Error = errorOf(decoded)
+	if s.GotError() {
+		step.Error = errorOf(decoded, s.Outcome)
 	}
 	t.out.Steps, t.left = append(t.out.Steps, step), t.left-stepBytes
 	switch {
@@ -218,10 +223,10 @@ func (t *transcriber) addStep(whole *trace.Trace, s *genai.Span, repeater bool) 
 	return nil
 }
 
-func errorOf(s ptrace.Span) string {
+func errorOf(s ptrace.Span, outcome derived.Outcome) string {
 	typ := ""
 	if v, ok := s.Attributes().Get(semconv.ErrorType); ok {
 		typ = v.AsString()
 	}
-	return label(cmp.Or(strings.TrimSpace(s.Status().Message()), typ, "failed"))
+	return label(cmp.Or(strings.TrimSpace(s.Status().Message()), typ, string(outcome)))
 }

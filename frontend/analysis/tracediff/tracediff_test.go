@@ -12,6 +12,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -64,7 +65,7 @@ func treeOf(t *testing.T, id byte, spans []span) *Tree {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return NewTree(all[0], nil)
+	return NewTree(all[0], nil, traffic.Overrules{})
 }
 
 func TestSummary(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/origin"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -15,8 +16,9 @@ import (
 // Tree holds the spans of a trace, or of one subtree, in preorder. A span is identified by its position in
 // that order.
 type Tree struct {
-	t     *trace.Trace
-	rules *derived.Rules
+	t         *trace.Trace
+	rules     *derived.Rules
+	overrules traffic.Overrules
 	// operations and endings have an entry for each of t.Spans. So has origins, if any span has failed.
 	operations []string
 	endings    []derived.Facts
@@ -28,14 +30,15 @@ type Tree struct {
 }
 
 // NewTree returns the tree of a whole trace, which must have a span.
-func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
+func NewTree(t *trace.Trace, rules *derived.Rules, overrules traffic.Overrules) *Tree {
 	links := spans.TreeOf(t)
 	order, size := links.Preorder()
-	tr := &Tree{t: t, rules: rules, operations: make([]string, len(t.Spans)), endings: make([]derived.Facts, len(t.Spans)), order: order, size: size}
+	tr := &Tree{t: t, rules: rules, overrules: overrules, operations: make([]string, len(t.Spans)), endings: make([]derived.Facts, len(t.Spans)), order: order, size: size}
 	endings := derived.EndingsOf(t)
 	for i, s := range trace.DecodeSpans(t, order) {
 		tr.operations[i] = derived.SpanOperation(rules, s)
-		tr.endings[i] = endings.Of(i, s)
+		own := endings.Of(i, s)
+		tr.endings[i] = own.WithOutcome(overrules.Of(t.Service(&t.Spans[i]), tr.operations[i], own.Outcome(), own.Code()))
 	}
 	if slices.ContainsFunc(tr.endings, func(f derived.Facts) bool { return f.Has(derived.Failed) }) {
 		tr.origins = failuresOf(origin.OfTree(t, links, func(i int, _ ptrace.Span) (derived.Outcome, derived.Code) {

@@ -47,6 +47,8 @@ type Finder struct {
 	MaxResults int
 	// RestsOn is called with the completeness of each query.
 	RestsOn func(*storage.Completeness)
+	// Overrules returns those of a service in a time range. It may be nil.
+	Overrules func(within storage.TimeRange, service string) (traffic.Overrules, error)
 }
 
 const (
@@ -58,6 +60,7 @@ const (
 
 // window is a time range to search for calls, with a histogram of their durations.
 type window struct {
+	conditions string // select the calls that have not failed
 	words      string
 	start, end uint64
 	calls      int
@@ -90,9 +93,14 @@ func (tr *Tree) probeCondition(resource pcommon.Resource) string {
 }
 
 // successCondition also admits the spans without a code, because some operations never have one.
-func (tr *Tree) successCondition() string {
+func (f *Finder) successCondition(service string, w *window) (string, error) {
 	is := derived.OutcomeCondition
-	return "!(" + is(derived.OutcomeFailed) + " || " + is(derived.OutcomeRefused) + " || " + is(derived.OutcomeCancelled) + ")"
+	own := "!(" + is(derived.OutcomeFailed) + " || " + is(derived.OutcomeRefused) + " || " + is(derived.OutcomeCancelled) + ")"
+	if f.Overrules == nil {
+		return own, nil
+	}
+	overrules, err := f.Overrules(storage.TimeRange{Start: w.start, End: w.end}, service)
+	return overrules.Correct(own, derived.OutcomeOK), err
 }
 
 // FindTypical returns a successful call of about median duration that has the same operation as a's root
@@ -112,15 +120,19 @@ func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*
 	if root.Kind >= 0 && root.Kind <= trace.KindConsumer {
 		conditions += " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(root.Kind)}.String()
 	}
-	conditions = traffic.And(conditions, a.successCondition())
+	probes := ""
 	if root.Kind == int32(ptrace.SpanKindServer) {
-		conditions = traffic.And(conditions, a.probeCondition(resource))
+		probes = a.probeCondition(resource)
 	}
 
 	var best window
 	for _, w := range f.windows(root.Start, ago) {
-		var err error
-		if w.buckets, err = f.histogram(ctx, conditions, &w, ""); err != nil {
+		succeeded, err := f.successCondition(a.service(a.root), &w)
+		if err != nil {
+			return nil, err
+		}
+		w.conditions = traffic.And(conditions, succeeded, probes)
+		if w.buckets, err = f.histogram(ctx, w.conditions, &w, ""); err != nil {
 			return nil, err
 		}
 		w.calls = int(countOf(w.buckets))
@@ -134,6 +146,7 @@ func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*
 	if best.calls == 0 {
 		return nil, nil
 	}
+	conditions = best.conditions
 	// A sampler that keeps slow traces would move the median. Without weights, the stored calls will do.
 	if weighted, err := f.histogram(ctx, conditions, &best, " with (extrapolate=true)"); err == nil && len(weighted) > 0 {
 		best.buckets = weighted
@@ -249,7 +262,7 @@ func pick(list []candidate, share float64, a *Tree) candidate {
 	median := list[min(max(int(math.Ceil(share*float64(len(list))))-1, 0), len(list)-1)].duration()
 	whole := a
 	if !a.whole() {
-		whole = NewTree(a.t, a.rules)
+		whole = NewTree(a.t, a.rules, a.overrules)
 	}
 	service, name := whole.service(whole.root), whole.span(whole.root).Name()
 	flaws := func(c candidate) (n int) {

@@ -177,6 +177,9 @@ func (r *Reader) surveyOverruled(ctx context.Context, id tenant.ID, names []stri
 	return slices.Compact(owners), err
 }
 
+// IsEmpty reports whether every span counts with its own outcome.
+func (o Overrules) IsEmpty() bool { return len(o.changes) == 0 }
+
 // Of returns the outcome of a span, given its own service name, outcome and code. An unanswered one is cancelled.
 func (o Overrules) Of(service, operation string, own derived.Outcome, code derived.Code) derived.Outcome {
 	for _, at := range [...]site{{service, operation}, {service, ""}, {}} {
@@ -201,7 +204,7 @@ func (o Overrules) InTrace(t *trace.Trace) func(i int, s ptrace.Span) (derived.O
 	endings := derived.EndingsOf(t)
 	return func(i int, s ptrace.Span) (derived.Outcome, derived.Code) {
 		facts := endings.Of(i, s)
-		if len(o.changes) == 0 {
+		if o.IsEmpty() {
 			return facts.Outcome(), facts.Code()
 		}
 		return o.Of(t.Service(&t.Spans[i]), derived.SpanOperation(o.rules, s), facts.Outcome(), facts.Code()), facts.Code()

@@ -10,8 +10,6 @@ import (
 const (
 	// Refused selects the refused spans, without the tenant's rules.
 	Refused = `span:outcome = "refused"`
-	// RefusedCall selects the refused calls that their caller has marked as errors.
-	RefusedCall = "status = error && (kind = client || kind = producer) && " + Refused
 	// Inner selects the spans for which IsInner is true.
 	Inner = `(kind = internal || kind = unspecified) && span:code = nil && span:outcome != "cancelled"`
 )
@@ -24,9 +22,9 @@ func IsInner(kind ptrace.SpanKind, outcome derived.Outcome, code derived.Code) b
 }
 
 // AnyError returns the TraceQL condition for all spans that have errors: those that have failed, and those with an exception,
-// unless that belongs to a refusal or to a client that has left. It also has RefusedCall. It can be an operand of &&.
+// unless that belongs to a refusal or to a client that has left. It can be an operand of &&.
 func AnyError() string {
 	isNoFault := derived.OutcomeCondition(derived.OutcomeRefused) + " || " + derived.OutcomeCondition(derived.OutcomeCancelled)
-	thrown := "((" + HasException + " || " + hasErrorLog + ") && !(" + isNoFault + ")) || (" + RefusedCall + ")"
+	thrown := "((" + HasException + " || " + hasErrorLog + ") && !(" + isNoFault + "))"
 	return "(" + derived.OutcomeCondition(derived.OutcomeFailed) + " || " + thrown + ")"
 }

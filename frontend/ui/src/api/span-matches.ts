@@ -37,7 +37,7 @@ interface Wire {
 /** Fetches the newest traces with matching spans, unless tail specifies another order. */
 export async function getMatches(spans: string, tail: string, time: { from: number; to: number }, limit: number, signal: AbortSignal): Promise<Answer<Match[]>> {
   if (time.from >= time.to) return { value: [], incomplete: null };
-  const q = `${spans} | select(resource.service.name, status, statusMessage) ${tail}`;
+  const q = `${spans} | select(resource.service.name, span:outcome, statusMessage) ${tail}`;
   const a = await getJSON<{ traces?: Wire[] }>('tempo/api/search', { q, ...rangeParams(time), limit: String(limit), spss: '1' }, signal);
   return { ...a, value: (a.value.traces ?? []).flatMap(match) };
 }
@@ -49,7 +49,7 @@ function match(t: Wire): Match[] {
   return [{
     traceId: t.traceID.padStart(32, '0'), spanId: span.spanID, service: has('service.name'), name: span.name ?? '',
     start: Number(BigInt(span.startTimeUnixNano ?? 0) / 1_000_000n), duration: Number(span.durationNanos ?? 0),
-    failed: has('status') === 'error', message: has('statusMessage'),
+    failed: has('span:outcome') === 'failed', message: has('statusMessage'),
     root: t.rootTraceName === undefined ? '' : `${t.rootServiceName ?? ''} ${t.rootTraceName}`,
     matched: sum(t.spanSets!.map((s) => s.matched ?? 0)), spans: sum(Object.values(t.serviceStats ?? {}).map((s) => s.spanCount ?? 0)),
   }];

@@ -1,5 +1,7 @@
+import type * as api from '../model/schema';
 import type { TraceSummary } from '../model/summaries';
 import { getText, parseJSON, type Answer } from './http';
+import { getOutcomes, withLacksOf } from './trace';
 
 // The v3 API cannot fetch several traces by ID, but the legacy API can. It returns whole traces, which this file
 // summarizes as the server does for a search.
@@ -34,12 +36,15 @@ export interface TracesByID {
 export async function getSummariesByID(ids: string[], signal?: AbortSignal): Promise<Answer<TracesByID>> {
   const { value, incomplete } = await getText('api/traces', ids.map((id) => ['traceID', id]), signal);
   const { data, errors } = parseJSON<Envelope>(value);
-  const found = (data ?? []).map(summarize);
+  const outcomes = await Promise.all((data ?? []).map((t) => getOutcomes(t.traceID, signal)));
+  const found = (data ?? []).map((t, i) => summarize(t, outcomes[i]?.value));
   const missing = (errors ?? []).map((e) => e.traceID?.padStart(32, '0') ?? '').filter(Boolean);
-  return { value: { found, missing }, incomplete };
+  return { value: { found, missing }, incomplete: outcomes.reduce((lacks, o) => withLacksOf(o, lacks), incomplete) };
 }
 
-export function summarize(t: LegacyTrace): TraceSummary {
+function summarize(t: LegacyTrace, said?: api.OutcomesResponse): TraceSummary {
+  const ended = new Map(said?.spans.map((s) => [s.spanId, s.outcome]));
+  const outcomeOf = (s: LegacySpan) => ended.get(s.spanID) ?? (tagOf(s, 'error') === true && !said ? 'failed' : 'ok');
   const id = t.traceID.padStart(32, '0');
   const have = new Set(t.spans.map((s) => s.spanID));
   const services = new Map<string, TraceSummary['services'][0]>();
@@ -58,7 +63,7 @@ export function summarize(t: LegacyTrace): TraceSummary {
     const of = services.get(name) ?? { name, spans: 0, errors: 0 };
     services.set(name, of);
     of.spans++;
-    if (tagOf(s, 'error') === true) {
+    if (outcomeOf(s) === 'failed') {
       of.errors++;
       errors++;
     }
@@ -71,7 +76,7 @@ export function summarize(t: LegacyTrace): TraceSummary {
     duration: Math.max(0, end - start) * 1000,
     spans: t.spans.length,
     errors, orphans,
-    outcome: root ? outcomeOf(root) : undefined,
+    outcome: root ? { failed: outcomeOf(root) === 'failed', outcome: outcomeOf(root), status: statusOf(root) } : undefined,
     services: [...services.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),
   };
 }
@@ -80,7 +85,4 @@ const serviceOf = (t: LegacyTrace, s: LegacySpan): string => t.processes[s.proce
 
 const tagOf = (s: LegacySpan, key: string): unknown => s.tags?.find((tag) => tag.key === key)?.value;
 
-function outcomeOf(root: LegacySpan): TraceSummary['outcome'] {
-  const status = String(tagOf(root, 'http.response.status_code') ?? tagOf(root, 'http.status_code') ?? '');
-  return { failed: tagOf(root, 'error') === true || status.startsWith('5'), status };
-}
+const statusOf = (s: LegacySpan): string => String(tagOf(s, 'http.response.status_code') ?? tagOf(s, 'http.status_code') ?? '');

@@ -1,11 +1,13 @@
 import type * as api from '../model/schema';
 import type { Converted, FrequentValues, InNanos, ListQuery, Listing, Pasted, SummaryQuery, TraceSummary } from '../model/summaries';
+import { withoutErrorsOnly } from '../model/tags';
 import { getJSON, getText, parseJSON, type Answer } from './http';
 
 function conditionParams(q: SummaryQuery): (string | undefined)[][] {
-  const tags = q.attributes && Object.keys(q.attributes).length > 0 ? JSON.stringify(q.attributes) : '';
+  const { tags: attributes, failed } = withoutErrorsOnly(q.attributes ?? {});
+  const tags = Object.keys(attributes).length > 0 ? JSON.stringify(attributes) : '';
   const asked = Object.entries({ service: q.service, operation: q.operation, minDuration: q.durationMin, maxDuration: q.durationMax, tags, q: q.q, match: q.anywhere ? 'trace' : '' });
-  return [...asked, ...(q.values ?? []).map((v) => ['value', v])];
+  return [...asked, ['failed', failed ? 'true' : ''], ...(q.values ?? []).map((v) => ['value', v])];
 }
 
 const iso = (ms: number): string => new Date(Math.max(ms, 0)).toISOString();

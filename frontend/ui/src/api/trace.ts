@@ -1,5 +1,5 @@
 import { getJSON, getText, parseJSON, type Answer } from './http';
-import { ending, type OTLPTraces } from '../model/otlp';
+import { ending, spansOf, type OTLPTraces } from '../model/otlp';
 import type * as api from '../model/schema';
 
 export interface TraceAnswer {
@@ -14,19 +14,29 @@ export interface TraceAnswer {
 export async function getTrace(id: string, signal?: AbortSignal): Promise<Answer<TraceAnswer>> {
   const [{ value: text, incomplete }, outcomes] = await Promise.all([
     getText(`api/v3/traces/${encodeURIComponent(id)}`, {}, signal),
-    // The trace is worth showing without them.
-    getJSON<api.OutcomesResponse>('api/clew/outcomes', { trace: id }, signal).catch(() => undefined),
+    getOutcomes(id, signal),
   ]);
   const traces = parseJSON<{ result?: OTLPTraces }>(text).result ?? {};
   if (outcomes) addOutcomes(traces, outcomes.value);
+  return { value: { traces, text, models: !outcomes || !!outcomes.value.models }, incomplete: withLacksOf(outcomes, incomplete) };
+}
+
+type Outcomes = Answer<api.OutcomesResponse> | undefined;
+
+/** It does not fail, because a trace is worth showing without them. */
+export const getOutcomes = (trace: string, signal?: AbortSignal): Promise<Outcomes> =>
+  getJSON<api.OutcomesResponse>('api/clew/outcomes', { trace }, signal).catch(() => undefined);
+
+/** Adds what some outcomes lack to what an answer lacks. */
+export function withLacksOf(outcomes: Outcomes, incomplete: Answer<unknown>['incomplete']): Answer<unknown>['incomplete'] {
   const lacks = outcomes ? outcomes.value.incomplete : 'the outcomes of the spans could not be read, so failures go by their status';
-  return { value: { traces, text, models: !outcomes || !!outcomes.value.models }, incomplete: lacks ? { planned: 0, failed: 0, replaying: false, ...incomplete, truncated: lacks } : incomplete };
+  return lacks ? { planned: 0, failed: 0, replaying: false, ...incomplete, truncated: lacks } : incomplete;
 }
 
 /** A span that has the error status and is not listed has arrived between the two requests. */
 function addOutcomes(traces: OTLPTraces, said: api.OutcomesResponse): void {
   const byID = new Map(said.spans.map((s) => [s.spanId, s]));
-  const spans = traces.resourceSpans?.flatMap((r) => r.scopeSpans ?? []).flatMap((s) => s.spans ?? []) ?? [];
+  const spans = spansOf(traces);
   for (const s of spans) s[ending] = byID.get(s.spanId) ?? (s.status?.code === 2 ? undefined : succeeded);
   const origin = spans.find((s) => s.spanId === said.origin && (s.kind ?? 0) === (said.originKind ?? 0));
   if (origin?.[ending]) origin[ending] = { ...origin[ending], isOrigin: true };

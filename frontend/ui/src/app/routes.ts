@@ -23,6 +23,10 @@ export interface Route {
   single?: boolean;
   /** Whether the entry appears only for tenants that have spans of language models. */
   needsModels?: boolean;
+  /** What the page cannot show of other namespaces to a namespace-restricted user. */
+  hides?: string;
+  /** Whether the page is refused to such a user, and so has no entry for them. */
+  needsAllNamespaces?: boolean;
   /** Whether the page is prefetched. */
   prefetch?: boolean;
   /** Pages are loaded when they are first opened. */
@@ -31,26 +35,30 @@ export interface Route {
 
 const incidents = { timed: true, byNamespace: true, whole: 'All stored', coversAll: 'The incidents of all environments are listed.', load: () => import('../pages/findings') };
 
+const attributes = 'Attributes, events and status codes';
+const codes = 'Status codes, and so refusals and some failures,';
+const dependencies = 'Calls to databases, queues and external services';
+
 export const routes: Route[] = [
-  { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, byNamespace: true, load: () => import('../pages/services') },
-  { pattern: '/service', within: '/services', timed: true, load: () => import('../pages/service') },
+  { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, byNamespace: true, hides: codes, load: () => import('../pages/services') },
+  { pattern: '/service', within: '/services', timed: true, hides: 'Status codes, versions, exceptions and calls to dependencies', load: () => import('../pages/service') },
   { pattern: '/search', nav: 'Traces', key: 's', timed: true, load: () => import('../pages/search') },
-  { pattern: '/traces', within: '/search', timed: true, load: () => import('../pages/subject/traces') },
+  { pattern: '/traces', within: '/search', timed: true, hides: attributes, load: () => import('../pages/subject/traces') },
   { pattern: '/incidents', nav: 'Incidents', key: 'n', ...incidents },
   { pattern: '/findings', within: '/incidents', ...incidents },
   { pattern: '/incident/:id', within: '/incidents', single: true, load: () => import('../pages/incident') },
-  { pattern: '/breakdown', within: '/services', timed: true, load: () => import('../pages/breakdown') },
-  { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, byNamespace: true, load: () => import('../pages/errors') },
-  { pattern: '/explore', nav: 'Explore', key: 'x', prefetch: true, timed: true, load: () => import('../pages/explore') },
-  { pattern: '/map', nav: 'Map', key: 'm', prefetch: true, timed: true, byNamespace: true, load: () => import('../pages/map') },
-  { pattern: '/models', nav: 'Models', key: 'l', timed: true, needsModels: true, load: () => import('../pages/models') },
+  { pattern: '/breakdown', within: '/services', timed: true, hides: 'Statements, peers and status codes', load: () => import('../pages/breakdown') },
+  { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, byNamespace: true, hides: 'Exceptions, messages and status codes', load: () => import('../pages/errors') },
+  { pattern: '/explore', nav: 'Explore', key: 'x', prefetch: true, timed: true, hides: attributes, load: () => import('../pages/explore') },
+  { pattern: '/map', nav: 'Map', key: 'm', prefetch: true, timed: true, byNamespace: true, hides: dependencies, load: () => import('../pages/map') },
+  { pattern: '/models', nav: 'Models', key: 'l', timed: true, needsModels: true, hides: 'Calls of language models', load: () => import('../pages/models') },
   { pattern: '/alerts', nav: 'Alerts', key: 'a', coversAll: 'The rules and SLOs of all environments are listed.', load: () => import('../pages/alerts') },
   { pattern: '/alert', within: '/alerts', single: true, load: () => import('../pages/alert') },
   { pattern: '/objective', within: '/alerts', single: true, coversAll: 'An SLO counts the spans of its own environment, or of all.', load: () => import('../pages/objective') },
-  { pattern: '/dependency', within: '/map', timed: true, load: () => import('../pages/dependency') },
-  { pattern: '/compare', single: true, load: () => import('../pages/compare') },
+  { pattern: '/dependency', within: '/map', timed: true, hides: dependencies, load: () => import('../pages/dependency') },
+  { pattern: '/compare', single: true, hides: attributes, load: () => import('../pages/compare') },
   { pattern: '/upload', single: true, load: () => import('../pages/upload') },
-  { pattern: '/usage', nav: 'Usage', key: 'u', timed: true, whole: 'All stored', coversAll: 'Usage covers all environments.', load: () => import('../pages/usage') },
+  { pattern: '/usage', nav: 'Usage', key: 'u', timed: true, whole: 'All stored', coversAll: 'Usage covers all environments.', needsAllNamespaces: true, load: () => import('../pages/usage') },
   { pattern: '/archive', within: '/usage', coversAll: 'The archive has the traces of all environments.', load: () => import('../pages/archive') },
   { pattern: '/trace/:id', single: true, load: () => import('../pages/trace') },
 ];

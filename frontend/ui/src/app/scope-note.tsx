@@ -1,5 +1,6 @@
 import { Banner } from '../components/banner';
-import { namespaceWords } from '../model/hidden';
+import { hiddenWords, namespaceWords } from '../model/hidden';
+import { namespaces as visible } from '../state/login';
 import { useNamespaces } from '../state/namespaces';
 import { useEnvironment, useLocation } from '../state/router';
 import type { Route } from './routes';
@@ -8,17 +9,18 @@ import type { Route } from './routes';
 export const appliesNamespaces = (route: Partial<Route>, query: URLSearchParams): boolean =>
   Boolean(route.byNamespace) && !query.get('service') && !query.get('namespace');
 
-/** Says which of the selected environment and namespaces a page does not apply. */
+/** Says which of the selected environment and namespaces a page does not apply, and what it hides from the user. */
 export function ScopeNote({ route }: { route: Partial<Route> }) {
   const environment = useEnvironment();
   const namespaces = useNamespaces();
   const { query } = useLocation();
   const ofEnvironment = environment && route.coversAll;
   const ignoresNamespaces = namespaces && !route.single && !appliesNamespaces(route, query);
-  if (!ofEnvironment && !ignoresNamespaces) return null;
+  const hidden = visible && route.hides && hiddenWords(route.hides, visible);
+  if (!ofEnvironment && !ignoresNamespaces && !hidden) return null;
   return (
     <div class="covers-all">
-      <Banner>{ofEnvironment} {ignoresNamespaces && <>This page is not filtered by <bdi>{namespaceWords(namespaces.split(','))}</bdi>.</>}</Banner>
+      <Banner>{ofEnvironment} {ignoresNamespaces && <>This page is not filtered by <bdi>{namespaceWords(namespaces.split(','))}</bdi>.</>} {hidden}</Banner>
     </div>
   );
 }

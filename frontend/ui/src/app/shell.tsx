@@ -6,6 +6,7 @@ import { ChosenTenant } from './choose-tenant';
 import { useHasModels } from '../components/has-models';
 import { Help } from './help';
 import { useShortcuts } from '../state/keyboard';
+import { namespaces as visibleNamespaces } from '../state/login';
 import { PasteBox } from './paste-box';
 import { rangeHref, refresh, useRange } from '../state/range';
 import { href, navigate, useLocation } from '../state/router';
@@ -30,7 +31,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
   const route: Partial<Route> = routes.find((r) => match(r.pattern, path)) ?? {};
   const { timed = false, whole, within, coversAll } = route;
   const models = useHasModels();
-  const listed = routes.filter((r) => r.nav && (!r.needsModels || models));
+  const listed = routes.filter((r) => r.nav && (!r.needsModels || models) && !(r.needsAllNamespaces && visibleNamespaces));
   useShortcuts('Everywhere', [
     ...listed.map((r) => ({ keys: [`g ${r.key}`], what: `Go to ${r.nav}`, run: () => navigate(rangeHref(r.pattern)) })),
     { keys: ['g r'], what: 'Refresh', run: refresh, when: () => timed },

@@ -3,7 +3,7 @@ import type { Usage } from '../model/answers';
 import type { CountedSpans } from '../model/counted';
 import { costGaps, costWords, formatCount, tokenDetails, tokenWords } from '../model/llm';
 import { Banner } from './banner';
-import { Count } from './doors';
+import { Count, OtherOutcomes } from './doors';
 
 /** The totals of model calls, as entries of a list of facts. With spans, the numbers of calls link to them. */
 export function UsageFacts({ usage, currency, spans }: { usage: Usage; currency: string; spans?: CountedSpans }) {
@@ -13,7 +13,10 @@ export function UsageFacts({ usage, currency, spans }: { usage: Usage; currency:
     <>
       <div>
         <dt>Model calls</dt>
-        <dd>{count(usage.calls, false, formatCount(usage.calls))}{usage.errors > 0 && <span class={spans ? undefined : 'bad'}> ({count(usage.errors, true, `${formatCount(usage.errors)} failed`)})</span>}</dd>
+        <dd>
+          {count(usage.calls, false, formatCount(usage.calls))}{usage.errors > 0 && <span class={spans ? undefined : 'bad'}> ({count(usage.errors, true, `${formatCount(usage.errors)} failed`)})</span>}
+          {spans && <OtherOutcomes of={usage} spans={spans} />}
+        </dd>
       </div>
       <div>
         <dt>Cost</dt>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isHidden, namespaceWords } from './hidden';
+import { hiddenWords, isHidden, namespaceWords } from './hidden';
 
 const of = (name: string) => [{ key: 'service.name', value: { stringValue: 'cart' } }, { key: 'k8s.namespace.name', value: { stringValue: name } }];
 
@@ -17,4 +17,9 @@ test('namespaces in words', () => {
   assert.equal(namespaceWords(['a']), 'the namespace a');
   assert.equal(namespaceWords(['a', 'b', 'c']), 'the namespaces a, b and c');
   assert.equal(namespaceWords([...'abcdefg']), 'the namespaces a, b, c, d, e and 2 more');
+});
+
+test('what is hidden is called so', () => {
+  assert.equal(hiddenWords('Links', ['a', 'b']), 'Links are hidden from you, except in the namespaces a and b.');
+  assert.equal(hiddenWords('Links', []), 'Links are hidden from you.');
 });

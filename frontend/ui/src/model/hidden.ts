@@ -18,3 +18,7 @@ export function namespaceWords(namespaces: readonly string[]): string {
   const rest = namespaces.length - most;
   return `the namespaces ${rest > 0 ? `${namespaces.slice(0, most).join(', ')} and ${rest} more` : `${namespaces.slice(0, -1).join(', ')} and ${namespaces.at(-1)}`}`;
 }
+
+/** "Log records are hidden from you, except in the namespace cart." */
+export const hiddenWords = (what: string, namespaces: readonly string[]): string =>
+  `${what} are hidden from you${namespaces.length > 0 ? `, except in ${namespaceWords(namespaces)}` : ''}.`;

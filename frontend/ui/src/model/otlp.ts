@@ -31,7 +31,7 @@ export interface OTLPLink {
   droppedAttributesCount?: number;
 }
 
-/** The key under which a span has what the server says about its end. No file can have it. */
+/** The key under which a span has how it has ended. JSON cannot have it. */
 export const ending = Symbol('ending');
 
 export interface OTLPSpan {
@@ -70,3 +70,5 @@ export interface OTLPResourceSpans {
 export interface OTLPTraces {
   resourceSpans?: OTLPResourceSpans[];
 }
+
+export const spansOf = (traces: OTLPTraces): OTLPSpan[] => traces.resourceSpans?.flatMap((r) => r.scopeSpans ?? []).flatMap((s) => s.spans ?? []) ?? [];

@@ -2379,6 +2379,11 @@ export interface components {
             cost: number;
             /** Format: double */
             errors: number;
+            /**
+             * Format: double
+             * @description `refused` calls, such as those with a provider's 429, are not among the `errors`.
+             */
+            refused?: number;
             tokens: components["schemas"]["GenaiTokens"];
             /**
              * Format: double
@@ -2856,6 +2861,11 @@ export interface components {
              * @description `p50` and `p95` are percentiles of the durations of calls, in seconds.
              */
             p95: number;
+            /**
+             * Format: double
+             * @description `refused` calls, such as those with a provider's 429, are not among the `errors`.
+             */
+            refused?: number;
             tokens: components["schemas"]["GenaiTokens"];
             /** @description `last` is the start of the newest span, and `trace` is its trace. */
             trace?: string;

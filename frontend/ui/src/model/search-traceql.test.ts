@@ -7,12 +7,12 @@ test('a search in TraceQL', () => {
   const cases: [Partial<SearchForm>, string, string?][] = [
     [{}, '{ }'],
     [{ service: 'a "b"', operation: 'GET', minDuration: '1 ms', maxDuration: '2s' }, '{ resource.service.name = "a \\"b\\"" && (name = "GET" || span:operation = "GET") && duration >= 1ms && duration <= 2s }'],
-    [{ tags: 'error=true span.kind=server code=500 "user name"=007 ord-1' }, '{ status = error && kind = server && (.code = 500 || .code = "500") && ."user name" = "007" && has("ord-1") }'],
-    [{ service: 'a', tags: 'b=c error=true', minDuration: '1s', sameSpan: false }, '{ resource.service.name = "a" } && { .b = "c" } && { status = error } | { trace:duration >= 1s }'],
+    [{ tags: 'error=true span.kind=server code=500 "user name"=007 ord-1' }, '{ span:outcome = "failed" && kind = server && (.code = 500 || .code = "500") && ."user name" = "007" && has("ord-1") }'],
+    [{ service: 'a', tags: 'b=c error=true', minDuration: '1s', sameSpan: false }, '{ resource.service.name = "a" } && { .b = "c" } && { span:outcome = "failed" } | { trace:duration >= 1s }'],
     [{ q: '{ } | count() > 2 // many', tags: 'b=c', sameSpan: false }, '({ } | count() > 2) && ({ .b = "c" })'],
     [{ q: '{ .a > 1 }', tags: 'b=c' }, '{ .a > 1 && .b = "c" }'],
     [{ tags: 'exception.type=E' }, '{ tag("exception.type", "E") }', 'event.exception.type'],
-    [{ tags: 'error=true' }, '{ tag("error", "true") }', 'span.error'],
+    [{ tags: 'error=false' }, '{ tag("error", "false") }', 'span.error'],
     [{ tags: 'edge.client=cart edge.server=db edge.connection_type=database error=true' }, ''],
     [{ service: 'cart', tags: 'edge.server=db' }, ''],
     [{ tags: 'hedge.server=a b=edge.server' }, '{ .hedge.server = "a" && .b = "edge.server" }'],
@@ -34,7 +34,7 @@ test('a search comes back from TraceQL as the same form', () => {
 
 test('what the form cannot express stays TraceQL', () => {
   assert.deepEqual(formOfTraceQL('{ .a = "x" && .a = "y" && .b > 1 }'), { ...emptyForm, tags: 'a=x', q: '{ .a = "y" && .b > 1 }', sameSpan: true });
-  for (const q of ['{ .a = "x" && .b = "y" } && { .c = "z" }', '{ .a = "x" } >> { .b = "y" }', '{ .a = "x" } | { .b = "y" }', '{ .a = "x" } || { .b = "y" }']) {
+  for (const q of ['{ .a = "x" && .b = "y" } && { .c = "z" }', '{ .a = "x" } >> { .b = "y" }', '{ .a = "x" } | { .b = "y" }', '{ .a = "x" } || { .b = "y" }', '{ status = error }']) {
     assert.deepEqual(formOfTraceQL(q), { ...emptyForm, q });
   }
 });

@@ -2,7 +2,7 @@
 import { emptyForm, type SearchForm } from './search-form';
 import type { FoundValue, SummaryQuery } from './summaries';
 import { formatTags, parseTags } from './tags';
-import { attribute, ofService, quote, spanset } from './traceql';
+import { attribute, failedCondition, ofService, quote, spanset } from './traceql';
 import { conditionsOf, narrow, plainValue, shortField } from './traceql-query';
 import { spell, splitAt, words } from './traceql-tokens';
 
@@ -52,7 +52,7 @@ function withConditions(start: SearchForm, conditions: string[]): SearchForm {
     const tokens = words(condition).filter((t) => t.kind !== 'bracket');
     const last = plainValue(tokens.at(-1)?.text ?? '');
     const first = tokens[0]?.text ?? '';
-    const key = first === 'status' ? 'error' : first === 'kind' ? 'span.kind' : shortField(first);
+    const key = first === 'status' || first === 'span:outcome' ? 'error' : first === 'kind' ? 'span.kind' : shortField(first);
     const guesses: [field: 'service' | 'operation' | 'minDuration' | 'maxDuration' | 'tags', text: string][] = [
       ['service', last], ['operation', last], ['minDuration', last], ['maxDuration', last],
       ['tags', formatTags({}, [last])], ['tags', formatTags({ [key]: key === 'error' ? String(tokens[1]?.text === '=') : last })],
@@ -69,6 +69,7 @@ function withConditions(start: SearchForm, conditions: string[]): SearchForm {
  * miss these traces. */
 function ofTag(key: string, value: string, found: FoundValue[]): string {
   const foundIn = (...scopes: string[]): boolean => found.some((f) => scopes.some((s) => f.key === `${s}.${key}`));
+  if (key === 'error' && value === 'true') return failedCondition(true);
   const field = fieldOf(key, value);
   if (!key || key.startsWith('otel.') || value.startsWith('[') || foundIn('event', 'instrumentation') || (field && foundIn('span', 'resource'))) {
     return `tag(${quote(key)}, ${quote(value)})`;
@@ -80,6 +81,6 @@ function ofTag(key: string, value: string, found: FoundValue[]): string {
 }
 
 function fieldOf(key: string, value: string): string {
-  if (key === 'error' && /^(true|false)$/.test(value)) return `status ${value === 'true' ? '=' : '!='} error`;
+  if (key === 'error' && value === 'false') return 'status != error';
   return key === 'span.kind' && /^(unspecified|internal|server|client|producer|consumer)$/.test(value) ? `kind = ${value}` : '';
 }

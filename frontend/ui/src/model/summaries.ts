@@ -23,7 +23,7 @@ export interface SummaryQuery extends ListQuery {
   /** Go durations: "1.2s", "100ms". */
   durationMin?: string;
   durationMax?: string;
-  /** Values match by their text; error=true matches spans with an error. */
+  /** Values match by their text; error=true matches the spans that have failed. */
   attributes?: Record<string, string>;
   /** Values to match under any key. */
   values?: string[];

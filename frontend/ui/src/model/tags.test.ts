@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatTags, parseTags, tagsFromAddress, withTag } from './tags';
+import { formatTags, parseTags, tagsFromAddress, withoutErrorsOnly, withTag } from './tags';
 
 test('logfmt', () => {
   const cases: [string, Record<string, string>][] = [
@@ -62,4 +62,9 @@ test('one tag is changed', () => {
   assert.equal(withTag('error=true a=1', 'error', null), 'a=1');
   assert.equal(withTag('a', 'error', 'true'), 'a error=true');
   assert.equal(withTag('=a', 'error', 'true'), '=a');
+});
+
+test('error=true asks for failed spans, except in the link of an edge', () => {
+  assert.deepEqual(withoutErrorsOnly({ a: '1', error: 'true' }), { tags: { a: '1' }, failed: true });
+  for (const tags of [{ error: 'false' }, { error: 'true', 'edge.server': 'db' }] as Record<string, string>[]) assert.deepEqual(withoutErrorsOnly(tags), { tags, failed: false });
 });

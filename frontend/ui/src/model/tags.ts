@@ -70,3 +70,11 @@ export function withTag(text: string, key: string, value: string | null): string
   const { [key]: _, ...rest } = parsed.tags;
   return formatTags(value === null ? rest : { ...rest, [key]: value }, parsed.values);
 }
+
+/** Takes error=true out of some tags. In the web app it selects the failed spans, as badges count them, while Jaeger's tag
+ * goes by the status. It stays beside the tags of an edge, which come from the link of a rule that has counted by the status. */
+export function withoutErrorsOnly(all: Record<string, string>): { tags: Record<string, string>; failed: boolean } {
+  const { error, ...others } = all;
+  const failed = error === 'true' && !Object.keys(others).some((key) => key.startsWith('edge.'));
+  return { tags: failed ? others : all, failed };
+}

@@ -56,6 +56,8 @@ export interface Trace {
 /** The name that the API also uses for spans without a service name. */
 export const unknownService = 'unknown-service';
 
+export const serviceIn = (resource: OTLPKeyValue[]): string => resource.find((a) => a.key === 'service.name')?.value?.stringValue || unknownService;
+
 export function buildTrace(traces: OTLPTraces): Trace {
   const flat = flatten(traces);
   const n = flat.spans.length;
@@ -129,7 +131,7 @@ export function httpStatus(s: OTLPSpan): string {
   return status ? textOf(status.value) : '';
 }
 
-/** Only the server knows outcomes. A span from a file goes by its status. */
+/** A span whose outcome could not be read goes by its status. */
 const hasFailed = (s: OTLPSpan): boolean => (s[ending] ? s[ending].outcome === 'failed' : s.status?.code === 2);
 
 interface Flat {
@@ -145,7 +147,7 @@ function flatten(traces: OTLPTraces): Flat {
   for (const rs of traces.resourceSpans ?? []) {
     const attributes = rs.resource?.attributes ?? [];
     f.resources.push({
-      service: attributes.find((a) => a.key === 'service.name')?.value?.stringValue || unknownService,
+      service: serviceIn(attributes),
       attributes,
       dropped: rs.resource?.droppedAttributesCount ?? 0,
       schemaUrl: rs.schemaUrl ?? '',

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import type { OTLPTraces } from '../otlp';
+import { ending, spansOf, type OTLPSpan, type OTLPTraces } from '../otlp';
 import { random, testTraces } from '../testing';
 import { buildTrace, kindOf, nameOf, serviceOf } from '../trace';
 import { readFiles } from './index';
 import { maxBytes } from './limit';
+import { noteOutcomes } from './outcomes';
 
 const read = (...files: (string | Buffer)[]) => readFiles(files.map((f) => Object.assign(new Blob([f as BlobPart]), { name: 'f' })));
 
@@ -119,4 +120,41 @@ test('a field of any other form breaks nothing', async () => {
     const doc: unknown = JSON.parse([clean, jaeger, zipkin][k % 3], (key, v: unknown) => (key && rnd() < 0.06 ? others[Math.floor(rnd() * others.length)] : v));
     assert.doesNotMatch((await read(JSON.stringify(doc))).problems.join(), /cannot be read/, JSON.stringify(doc));
   }
+});
+
+const pair = (key: string, stringValue: string) => ({ key, value: { stringValue } });
+const base = { traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), name: 'x', kind: 2, startTimeUnixNano: '5000700', endTimeUnixNano: '9000900' };
+const ofService = (service: string, ...spans: Partial<OTLPSpan>[]): OTLPTraces =>
+  ({ resourceSpans: [{ resource: { attributes: [pair('service.name', service)] }, scopeSpans: [{ spans: spans.map((s) => ({ ...base, ...s })) }] }] });
+const file = (service: string, ...spans: Partial<OTLPSpan>[]): string => JSON.stringify(ofService(service, ...spans));
+
+test('copies of a span count once, in any format and order', async () => {
+  const exact = file('a', { events: [{ timeUnixNano: '6000100', name: 'e' }] });
+  const logs = [{ timestamp: 6000, fields: [{ key: 'event', value: 'e' }] }];
+  const span = { traceID: base.traceId, spanID: base.spanId, operationName: 'x', startTime: 5000, duration: 4000, tags: [{ key: 'span.kind', value: 'server' }], logs };
+  const jaeger = JSON.stringify({ data: [{ spans: [{ ...span, process: { serviceName: 'a' } }] }] });
+  for (const both of [[exact, jaeger], [jaeger, exact]]) assert.deepEqual((await read(...both)).traces, (await read(exact)).traces);
+
+  const early = file('a', { endTimeUnixNano: '5000700', attributes: [pair('state', 'begun'), pair('user', 'ann')] });
+  const late = file('a', { name: '', attributes: [pair('state', 'done')] });
+  const merged = [`0 a x server 0-4000200 0 ${JSON.stringify([pair('state', 'done'), pair('user', 'ann')])}`];
+  for (const both of [[early, late], [late, early]]) assert.deepEqual(await lines(...both), merged);
+
+  assert.equal((await lines(file('a', {}, { kind: 3 }, { startTimeUnixNano: '5001000' }), file('b', {}))).length, 4);
+});
+
+test('the spans of a file fail by their codes, or as their download notes', async () => {
+  const http = (code: number) => [pair('http.response.status_code', String(code))];
+  const status = { code: 2 };
+  const cases: [Partial<OTLPSpan>, number][] = [
+    [{ attributes: http(500) }, 1], [{ attributes: http(404), status }, 0], [{ attributes: http(499), status }, 0], [{ attributes: http(200), status }, 1], [{}, 0],
+    [{ attributes: [...http(200), pair('rpc.grpc.status_code', '14')] }, 1], [{ attributes: [pair('rpc.grpc.status_code', '5')], status }, 0],
+  ];
+  for (const [span, errors] of cases) {
+    assert.equal((await read(file('a', span))).traces[0].errors, errors, JSON.stringify(span));
+    const overruled = ofService('a', span);
+    spansOf(overruled)[0][ending] = { outcome: errors ? 'ok' : 'failed' };
+    assert.equal((await read(JSON.stringify({ ...overruled, ...noteOutcomes(overruled) }))).traces[0].errors, 1 - errors);
+  }
+  assert.deepEqual(noteOutcomes(ofService('a', { [ending]: { outcome: 'failed' }, attributes: http(500) })), {});
 });

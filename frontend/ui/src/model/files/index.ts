@@ -1,12 +1,14 @@
 import { formatSize } from '../bytes';
 import { plural } from '../format';
-import type { OTLPResourceSpans, OTLPScopeSpans, OTLPTraces } from '../otlp';
+import type { OTLPResourceSpans, OTLPScopeSpans, OTLPSpan, OTLPTraces } from '../otlp';
 import { buildTrace, mainRoot, nameOf, serviceOf } from '../trace';
+import { identityOf, mergeCopies, type Copy } from './copies';
 import { decode, documents } from './documents';
 import { fromJaeger } from './jaeger';
 import { maxBytes } from './limit';
-import { isFields, Unreadable, type Fields } from './loose';
+import { isFields, objects, text as textIn, Unreadable, type Fields } from './loose';
 import { fromOTLP } from './otlp';
+import { withOutcomes, type Noted, type NotedOutcome } from './outcomes';
 import { fromZipkin, isZipkin } from './zipkin';
 
 /** A trace from files. */
@@ -76,8 +78,10 @@ function readText(text: string, traces: Traces): void {
     if (Array.isArray(doc)) return doc.forEach((d) => take(d, depth + 1));
     if (!isFields(doc)) return;
     if (isZipkin(doc)) return void zipkin.push(doc);
-    const spans = fromOTLP(doc) ?? fromJaeger(doc);
-    if (spans) found += traces.add(spans);
+    traces.note(doc.clewOutcomes);
+    const otlp = fromOTLP(doc);
+    const spans = otlp ?? fromJaeger(doc);
+    if (spans) found += traces.add(spans, otlp !== null);
     else take(doc.data ?? doc.result ?? doc.trace, depth + 1); // the envelopes of Jaeger's and Tempo's APIs
   };
   let mistake: Unreadable | undefined;
@@ -87,7 +91,7 @@ function readText(text: string, traces: Traces): void {
     if (!(err instanceof Unreadable)) throw err;
     mistake = err;
   }
-  found += traces.add(fromZipkin(zipkin));
+  found += traces.add(fromZipkin(zipkin), false);
   if (mistake) throw found > 0 ? new Unreadable(`${mistake.message} The data before that point was loaded.`) : mistake;
   if (found > 0) return;
   throw new Unreadable(/"resource_?(logs|metrics)"/i.test(text)
@@ -95,39 +99,50 @@ function readText(text: string, traces: Traces): void {
     : 'It is JSON, but has no spans in the format of OTLP (resourceSpans), Jaeger (data, spans) or Zipkin (traceId, id).');
 }
 
-/** Groups spans by trace and removes duplicates. */
+/** Groups spans by trace, and merges the copies of a span. */
 class Traces {
   withoutID = 0;
-  private readonly byID = new Map<string, Required<OTLPTraces>>();
-  private readonly seen = new Set<string>();
+  private readonly copies = new Map<string, Copy>();
+  private readonly noted: NotedOutcome[] = [];
 
-  /** Returns how many spans it was given. */
-  add(all: OTLPResourceSpans[]): number {
-    let count = 0;
-    for (const rs of all) {
-      for (const ss of rs.scopeSpans ?? []) {
-        const parts = new Map<string, OTLPScopeSpans>();
-        for (const s of ss.spans ?? []) {
-          count++;
-          const key = `${s.traceId}${s.spanId}${s.kind}${s.startTimeUnixNano}`;
-          if (!s.traceId || !s.spanId) this.withoutID++;
-          if (!s.traceId || !s.spanId || this.seen.has(key)) continue;
-          this.seen.add(key);
-          if (!parts.has(s.traceId)) {
-            parts.set(s.traceId, { ...ss, spans: [] });
-            if (!this.byID.has(s.traceId)) this.byID.set(s.traceId, { resourceSpans: [] });
-            this.byID.get(s.traceId)!.resourceSpans.push({ ...rs, scopeSpans: [parts.get(s.traceId)!] });
-          }
-          parts.get(s.traceId)!.spans!.push(s);
-        }
+  /** Returns how many spans it was given. See Copy for isExact. */
+  add(all: OTLPResourceSpans[], isExact: boolean): number {
+    const given = all.flatMap((resource) => (resource.scopeSpans ?? []).flatMap((scope) => (scope.spans ?? []).map((span) => ({ span, scope, resource, isExact }))));
+    for (const copy of given) {
+      if (!copy.span.traceId || !copy.span.spanId) {
+        this.withoutID++;
+        continue;
       }
+      const key = identityOf(copy);
+      const earlier = this.copies.get(key);
+      this.copies.set(key, earlier ? mergeCopies(earlier, copy) : copy);
     }
-    return count;
+    return given.length;
+  }
+
+  /** Takes the member of a document that Noted describes. */
+  note(outcomes: unknown): void {
+    for (const n of objects(outcomes)) this.noted.push({ traceId: textIn(n.traceId), spanId: textIn(n.spanId), outcome: textIn(n.outcome) });
+  }
+
+  private byTrace(): Map<string, Required<OTLPTraces> & Noted> {
+    const traces = new Map<string, Required<OTLPTraces> & Noted>();
+    const lists = new Map<OTLPScopeSpans, Map<string, OTLPSpan[]>>();
+    for (const { span, scope, resource } of this.copies.values()) {
+      const trace = entry(traces, span.traceId, () => ({ resourceSpans: [] }));
+      const spans = entry(entry(lists, scope, () => new Map<string, OTLPSpan[]>()), span.traceId, () => []);
+      if (spans.push(span) === 1) trace.resourceSpans.push({ ...resource, scopeSpans: [{ ...scope, spans }] });
+    }
+    for (const n of this.noted) {
+      const trace = traces.get(n.traceId);
+      if (trace) (trace.clewOutcomes ??= []).push(n);
+    }
+    return traces;
   }
 
   list(): FileTrace[] {
-    return [...this.byID].map(([id, traces]) => {
-      const t = buildTrace(traces);
+    return [...this.byTrace()].map(([id, traces]) => {
+      const t = buildTrace(withOutcomes(traces));
       const root = mainRoot(t);
       const links = t.spans.flatMap((s) => (s.links ?? []).map((l) => ({ from: s.spanId, trace: l.traceId ?? '', span: l.spanId ?? '' })));
       return {
@@ -136,4 +151,10 @@ class Traces {
       };
     }).sort((a, b) => Number(b.start - a.start));
   }
+}
+
+function entry<K, V>(map: Map<K, V>, key: K, initial: () => V): V {
+  const value = map.get(key) ?? initial();
+  map.set(key, value);
+  return value;
 }

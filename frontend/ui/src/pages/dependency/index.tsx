@@ -12,6 +12,7 @@ import { Ended, ProblemTag } from '../../components/overview/rows-table';
 import { useHealth, type Found } from '../../components/overview/use-health';
 import { ServiceName } from '../../components/service-name';
 import { useTitle } from '../../components/use-title';
+import { UnlessHidden } from '../../components/hidden';
 import { edgeSpans } from '../../model/counted';
 import { nodeSubject, serviceSubject, type DependencySubject } from '../../model/subject';
 import { rangeWords } from '../../model/time-range';
@@ -108,7 +109,7 @@ function Details({ of: d, found, range }: { of: Dependency; found: Found; range:
 function List({ of, found, wanted, range }: { of: Dependencies; found: Found; wanted: string; range: ShownRange }) {
   return (
     <>
-      {wanted && <p class="panel nothing">No calls to <bdi>{wanted}</bdi> in this time range: {rangeWords(range)}.</p>}
+      {wanted && <p class="panel nothing"><UnlessHidden what={`calls to ${wanted}`}>No calls to <bdi>{wanted}</bdi> in this time range: {rangeWords(range)}.</UnlessHidden></p>}
       <HealthTable title="Dependencies by total time" of="Name" rows={of.dependencies.map((n) => markedNode(n, found.known))} spans={(n) => ({ subject: nodeSubject(n), time: of })}
         name={(n) => <><a class="cut" href={subjectHref(nodeSubject(n))}><bdi>{n.peer ?? n.name}</bdi></a><span class="quiet kind">{kindWords[n.kind]}</span><ProblemTag of={n.problem} /></>} />
       {of.omittedDependencies && <p class="quiet">The {of.omittedDependencies} with the least total time are left out.</p>}

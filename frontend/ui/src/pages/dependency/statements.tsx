@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import type { NodeKind } from '../../api/graph';
 import type { Dependency, Statement, Timings } from '../../api/statements';
+import { namespaces } from '../../state/login';
 import { setQuery, useLocation } from '../../state/router';
 import { CopyButton } from '../../components/copy-button';
 import { Count, ErrorShare, subjectHref } from '../../components/doors';
@@ -81,7 +82,8 @@ export function Statements({ of: d, goesOn }: { of: Dependency; goesOn: boolean 
         </table>
       )}
       <div ref={end} />
-      {d.omitted && <p class="dependency-note quiet">Not listed: {groupDigits(d.omitted.statements)} more, with {formatPercent(d.omitted.share)} of the total time.</p>}
+      {d.omitted && <p class="dependency-note quiet">Not listed: {groupDigits(d.omitted.statements)} more, with {formatPercent(d.omitted.share)} of the {namespaces ? 'visible' : 'total'} time.</p>}
+      {namespaces && <p class="dependency-note quiet">Calls from other namespaces are hidden, so the shares of the total time are not known.</p>}
     </section>
   );
 }
@@ -105,7 +107,7 @@ function Row({ of: s, goesOn, calls, isOpen, noun }: { of: Statement; goesOn: bo
           )}
         </th>
         <td class="number">
-          {formatSeconds(s.now.total)} <span class="quiet share">{formatPercent(s.share)}</span>
+          {formatSeconds(s.now.total)} {!namespaces && <span class="quiet share">{formatPercent(s.share)}</span>}
           <span class="statement-bar"><i style={{ width: `${s.share * 100}%` }} /></span>
         </td>
         <td class="number"><Change of={s} goesOn={goesOn} /></td>

@@ -12,6 +12,7 @@ import { ServiceName } from '../../components/service-name';
 import { TimeChart } from '../../components/time-chart';
 import { pause, useGradual } from '../../components/use-gradual';
 import { useTitle } from '../../components/use-title';
+import { UnlessHidden } from '../../components/hidden';
 import type { ErrorGroup, ErrorGroups } from '../../model/answers';
 import { foldEchoes, originsOf } from '../../model/error-echoes';
 import { causeOf, countedPoints, gap, hasStopped, historyOf, peersOf, placeOf, titleOf } from '../../model/error-groups';
@@ -117,7 +118,7 @@ function Example({ group: g }: { group: ErrorGroup }) {
         <pre class="error-text error-stack">
           {place < 0 ? lines.join('\n') : <>{lines.slice(0, place).join('\n')}<mark>{lines[place]}</mark>{lines.slice(place + 1).join('\n')}</>}
         </pre>
-      ) : <p class="error-text quiet">{g.exception ? 'The exception has no stack trace.' : 'The span failed without an exception.'}</p>}
+      ) : <p class="error-text quiet">{g.exception ? 'The exception has no stack trace.' : <UnlessHidden what="exceptions">The span failed without an exception.</UnlessHidden>}</p>}
     </section>
   );
 }

@@ -1,6 +1,8 @@
+import type { ComponentChildren } from 'preact';
 import { useContext, useMemo, useRef } from 'preact/hooks';
 import { useDeployments } from '../../api/versions';
 import { useEntryState } from '../../state/history-entry';
+import { namespaces as visible } from '../../state/login';
 import { useShortcuts } from '../../state/keyboard';
 import { rangeHref, type ShownRange } from '../../state/range';
 import { navigate, setQuery, useLocation } from '../../state/router';
@@ -14,6 +16,7 @@ import { foldEchoes, isEstimate, isFresh } from '../../model/error-echoes';
 import { fits, hasStopped } from '../../model/error-groups';
 import { clockRange, clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
+import { hiddenWords } from '../../model/hidden';
 import { rangeWords } from '../../model/time-range';
 import { ErrorsOf, GroupCount, useOutcome, type Apart } from './parts';
 import { FailureRows, OriginRow } from './row';
@@ -59,6 +62,17 @@ export function ListHead({ all, label: service }: { all?: ErrorGroups; label: st
   );
 }
 
+/** The error status of every span is visible, but not the codes and exceptions that also decide how it has ended. */
+function NoErrors({ children }: { children: ComponentChildren }) {
+  const outcome = useOutcome();
+  return (
+    <>
+      <h2>No {visible && 'visible '}{outcome ? `${outcome} spans` : 'errors'}</h2>
+      <p class="quiet">{visible ? hiddenWords(outcome ? 'Refusals and cancellations' : 'Errors without the error status', visible) : children}</p>
+    </>
+  );
+}
+
 export function GroupList({ all, open, label, range }: { all: ErrorGroups; open: Finding[]; label: string; range: ShownRange }) {
   const filter = useLocation().query.get('filter') ?? '';
   const marks = useDeployments(range);
@@ -73,7 +87,7 @@ export function GroupList({ all, open, label, range }: { all: ErrorGroups; open:
       <section class="panel errors-none" role="status">
         {all.groups.length > 0
           ? <><h2>No group matches the filter</h2><button type="button" class="button" onClick={() => setQuery({ filter: '' })}>Show all {all.groups.length}</button></>
-          : <><h2>No {outcome ? `${outcome} spans` : 'errors'}</h2><p class="quiet">No span{label && <> of <bdi>{label}</bdi></>}{namespaces && <> in <bdi>{namespaces}</bdi></>} {outcome ? `was ${outcome}` : 'failed or recorded an exception'}{all.probes && ', apart from probes'} ({rangeWords(range)}).</p></>}
+          : <NoErrors>No span{label && <> of <bdi>{label}</bdi></>}{namespaces && <> in <bdi>{namespaces}</bdi></>} {outcome ? `was ${outcome}` : 'failed or recorded an exception'}{all.probes && ', apart from probes'} ({rangeWords(range)}).</NoErrors>}
       </section>
     );
   }

@@ -1,5 +1,6 @@
 import { createContext, type ComponentChildren } from 'preact';
 import { useContext } from 'preact/hooks';
+import { namespaces as visible } from '../../state/login';
 import { currentLocation, href, useLocation } from '../../state/router';
 import { Count } from '../../components/doors';
 import type { ErrorGroup, ErrorGroups } from '../../model/answers';
@@ -57,15 +58,14 @@ export function Gapped({ text }: { text: string }) {
 
 /** Renders the code of a group, its peer and its message. */
 export function GroupMessage({ group: g }: { group: ErrorGroup }) {
-  const isAmongErrors = !useOutcome() && g.refused;
-  const code = [codeOf(g), isAmongErrors && 'refused'].filter(Boolean).join(', ');
+  const code = codeOf(g);
   return <>{code && <><span class="error-code">{code}</span> </>}<Words group={g} /></>;
 }
 
 function Words({ group: g }: { group: ErrorGroup }) {
   if (g.mixed) return <span class="quiet">{g.peer ? 'calling many different peers' : 'many different messages or peers'}</span>;
   const words = wordsOf(g);
-  if (!g.peer) return words ? <Gapped text={words} /> : <span class="quiet">no message</span>;
+  if (!g.peer) return words ? <Gapped text={words} /> : <span class="quiet">no {visible && 'visible '}message</span>;
   return <><span class="error-peer"><span class="quiet">calling</span> <Gapped text={g.peer} /></span> {words && <Gapped text={words} />}</>;
 }
 

@@ -1,7 +1,7 @@
 import type { Dimension, Overview, UsageRow } from '../../api/llm';
 import { useShortcuts } from '../../state/keyboard';
 import { currentLocation, href, setQuery, useLocation } from '../../state/router';
-import { Count } from '../../components/doors';
+import { Count, OtherOutcomes } from '../../components/doors';
 import { Segmented } from '../../components/segmented';
 import type { CountedSpans } from '../../model/counted';
 import { clockTime, formatPercent, formatSeconds } from '../../model/figures';
@@ -73,6 +73,7 @@ function Cells({ row: r, calls, currency }: { row: UsageRow; calls: CountedSpans
       <td class="number"><Count n={r.calls} of={calls}>{formatCount(r.calls)}</Count></td>
       <td class="number">
         <Count n={r.errors} of={{ ...calls, failed: true }}>{r.errors > 0 ? `${formatCount(r.errors)} (${formatPercent(r.errors / r.calls)})` : 0}</Count>
+        <OtherOutcomes of={r} spans={calls} />
       </td>
       {[r.p50, r.p95].map((s, i) => <td key={i} class="number">{r.calls > 0 && formatSeconds(s)}</td>)}
       {[input, cacheRead, output, reasoning].map((n, i) => <td key={i} class={i % 2 ? 'number quiet' : 'number'}>{formatCount(n)}</td>)}

@@ -18,7 +18,7 @@ interface Props {
 /** The empty state. It describes the search and suggests broader ones. */
 export function NothingFound({ found: { form, pasted }, byID, link }: Props) {
   if (byID) return <Message title="No traces found">None of these traces is stored. They may not have arrived yet, or may be past retention.</Message>;
-  const hidden = namespaces && form.tags && ` You can search attributes only in ${namespaceWords(namespaces)}.`;
+  const hidden = namespaces && (form.tags || form.q || pasted) && ` You can search attributes only in ${namespaceWords(namespaces)}.`;
   if (pasted) {
     return (
       <Message title="No traces found">

@@ -5,6 +5,7 @@ import { Answered } from '../../components/answered';
 import { Count, ErrorShare, OtherOutcomes } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { ReleaseVerdict } from '../../components/verdict';
+import { UnlessHidden } from '../../components/hidden';
 import type { CountedSpans } from '../../model/counted';
 import { environmentWords, noEnvironment } from '../../model/environments';
 import { clockTime, formatCalls, formatSeconds } from '../../model/figures';
@@ -36,7 +37,7 @@ const mostChecked = 10;
 const named = (version: string): string => version || 'none';
 
 function List({ service, spans = inService(service), all, range }: Props & { all: Versions; range: ShownRange }) {
-  if (all.versions.every((v) => v.name === '')) return <p class="nothing">No spans with <code>service.version</code> in this time range.</p>;
+  if (all.versions.every((v) => v.name === '')) return <p class="nothing"><UnlessHidden what="versions">No spans with <code>service.version</code> in this time range.</UnlessHidden></p>;
   // Each environment has its own versions. The links of a row then select its environment.
   const environments = [...new Set(all.versions.map((v) => v.environment))];
   const placeOf = (v: Version): Record<string, string> => (environments.length > 1 ? { environment: v.environment ?? noEnvironment } : {});

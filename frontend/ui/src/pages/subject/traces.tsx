@@ -60,7 +60,7 @@ export function TracesTab(of: TabProps) {
         {!query.has('group') && !query.has('incident') && (
           <Segmented<string> label="Status" value={failed ? 'failed' : outcome ?? ''}
             onChange={(to) => setQuery({ failed: to === 'failed' ? 'true' : '', outcome: otherOutcome(to) ?? '', [countedParam]: '' })}
-            choices={[{ value: '', label: 'All' }, { value: 'failed', label: 'Errors' }, ...(query.has('llm') ? [] : outcomeChoices)]} />
+            choices={[{ value: '', label: 'All' }, { value: 'failed', label: 'Errors' }, ...outcomeChoices]} />
         )}
         <Segmented label="Order" value={sort} onChange={(to) => setQuery({ sort: to === 'slowest' ? to : '' })}
           choices={[{ value: 'newest', label: 'Newest' }, { value: 'slowest', label: 'Slowest' }]} />

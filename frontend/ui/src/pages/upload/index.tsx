@@ -9,6 +9,7 @@ import type { FileTrace, Read } from '../../model/files';
 import { maxBytes } from '../../model/files/limit';
 import { formatSize } from '../../model/bytes';
 import { plural } from '../../model/format';
+import { withOutcomes } from '../../model/files/outcomes';
 import type { OTLPTraces } from '../../model/otlp';
 import type { Source } from '../trace/source';
 import { TraceView } from '../trace/trace-view';
@@ -46,7 +47,7 @@ function sourceOf(all: FileTrace[], id: string | null): Source | null {
     const links = t.links.filter((l) => l.trace === id);
     return links.length > 0 ? [{ ...t, span: links[0].from, targets: links.map((l) => l.span) }] : [];
   });
-  return { id: trace.id, text: trace.text, traces: JSON.parse(trace.text) as OTLPTraces, file: { traces: all.map((t) => ({ ...t, targets: [] })), linking } };
+  return { id: trace.id, text: trace.text, traces: withOutcomes(JSON.parse(trace.text) as OTLPTraces), file: { traces: all.map((t) => ({ ...t, targets: [] })), linking } };
 }
 
 /** Accepts files dropped anywhere on the page. Returns whether files are being dragged over it. */

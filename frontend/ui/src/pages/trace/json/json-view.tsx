@@ -6,6 +6,7 @@ import { Icon } from '../../../components/icon';
 import { Loading, Message } from '../../../components/message';
 import { VirtualList } from '../../../components/virtual-list';
 import { formatSize } from '../../../model/bytes';
+import { noteOutcomes, type Noted } from '../../../model/files/outcomes';
 import { plural } from '../../../model/format';
 import type { Shown } from '../address';
 import type { Source } from '../source';
@@ -14,25 +15,26 @@ import { traceDocument } from './document';
 type Form = Shown['form'];
 
 /** Shows the trace's JSON, to read, copy or download. */
-export function JSONView({ source: { id, text, file }, form, onForm }: { source: Source; form: Form; onForm: (f: Form) => void }) {
+export function JSONView({ source: { id, text, traces, file }, form, onForm }: { source: Source; form: Form; onForm: (f: Form) => void }) {
+  const noted = useMemo(() => noteOutcomes(traces), [traces]);
   return (
     <div class="json">
-      {form === 'otlp' || file ? <Document id={id} form="otlp" onForm={file ? undefined : onForm} text={text} /> : <Jaeger id={id} onForm={onForm} />}
+      {form === 'otlp' || file ? <Document id={id} form="otlp" onForm={file ? undefined : onForm} text={text} noted={noted} /> : <Jaeger id={id} onForm={onForm} noted={noted} />}
     </div>
   );
 }
 
-function Jaeger({ id, onForm }: { id: string; onForm: (f: Form) => void }) {
+function Jaeger({ id, onForm, noted }: { id: string; onForm: (f: Form) => void; noted: Noted }) {
   const loaded = useAnswer(id, (signal) => getJaegerTrace(id, signal));
   if (loaded.state === 'loading') return <Loading what="the Jaeger JSON" />;
   if (loaded.state === 'failed') return <Message title="The trace cannot be loaded in this format" tone="error">{loaded.error.message}</Message>;
-  return <Document id={id} form="jaeger" onForm={onForm} text={loaded.answer.value} />;
+  return <Document id={id} form="jaeger" onForm={onForm} text={loaded.answer.value} noted={noted} />;
 }
 
 const lineHeight = 18;
 
-function Document({ id, form, onForm, text }: { id: string; form: Form; onForm?: (f: Form) => void; text: string }) {
-  const doc = useMemo(() => traceDocument(text, form), [text, form]);
+function Document({ id, form, onForm, text, noted }: { id: string; form: Form; onForm?: (f: Form) => void; text: string; noted: Noted }) {
+  const doc = useMemo(() => traceDocument(text, form, noted), [text, form, noted]);
   const lines = useMemo(() => doc.split('\n'), [doc]);
   const save = (): void => {
     const url = URL.createObjectURL(new Blob([doc], { type: 'application/json' }));

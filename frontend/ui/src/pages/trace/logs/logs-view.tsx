@@ -3,9 +3,11 @@ import { getLogSettings, type LogSettings } from '../../../api/log-settings';
 import { useCached } from '../../../api/use-cached';
 import { Icon } from '../../../components/icon';
 import { groupDigits, plural } from '../../../model/format';
+import { hiddenWords } from '../../../model/hidden';
 import { manual } from '../../../model/manual';
 import { recordsOf, searchedText, severities, severityOf, type Severity } from '../../../model/records';
 import type { Trace } from '../../../model/trace';
+import { namespaces } from '../../../state/login';
 import type { Show } from '../address';
 import { fits } from '../detail/filter';
 import type { Source } from '../source';
@@ -25,6 +27,7 @@ interface Props {
 /** The Logs tab. */
 export function LogsView({ source, t, filter, severity, show, onSpan }: Props) {
   const all = useMemo(() => recordsOf(t), [t]);
+  const hidden = namespaces && !source.file && hiddenWords('Log records', namespaces);
   const isFiltered = filter.trim() !== '';
   const texts = useMemo(() => (isFiltered ? all.map((r) => searchedText(t, r)) : null), [all, isFiltered]);
   const list = useMemo(() => all.filter((r, k) => severityOf(r) >= severities[severity] && (!texts || fits(texts[k], filter))), [all, texts, filter, severity]);
@@ -45,7 +48,8 @@ export function LogsView({ source, t, filter, severity, show, onSpan }: Props) {
       )}
       <div class="logs-body" tabIndex={0} role="group" aria-label="Log records">
         <RecordList t={t} list={list} since={t.start} onSpan={onSpan} />
-        {all.length === 0 && <NoRecords />}
+        {all.length === 0 && !hidden && <NoRecords />}
+        {hidden && <p class="callout"><Icon name="info" /><span>{hidden}</span></p>}
         {all.length > 0 && list.length === 0 && (
           <p class="logs-none">No record matches. <button type="button" class="text-link" onClick={() => show({ logFilter: '', severity: 'all' })}>Show all</button></p>
         )}

@@ -4,6 +4,7 @@ import { getLinkingTraces, getTracesOf, mostRelated, type RelatedTrace } from '.
 import { useAnswer } from '../../../api/use-answer';
 import { Answered } from '../../../components/answered';
 import { ServiceName } from '../../../components/service-name';
+import { UnlessHidden } from '../../../components/hidden';
 import { formatDuration, groupDigits } from '../../../model/format';
 import { parseTraceID } from '../../../model/ids';
 import { nameOf, serviceOf, type Trace } from '../../../model/trace';
@@ -46,6 +47,7 @@ export function RelatedView({ source, t, reach, onReach, onSpan }: Props) {
       <td>{here >= 0 && <button type="button" class="text-link" onClick={() => onSpan(here)}><bdi>{serviceOf(t, here)}</bdi>: <bdi>{nameOf(t, here)}</bdi></button>}</td>
     </tr>
   );
+  const none = (words: ComponentChildren) => (file ? words : <UnlessHidden what="links">{words}</UnlessHidden>);
   const spanOf = useMemo(() => new Map(t.spans.map((s, i) => [s.spanId, i])), [t]);
   return (
     <div class="related">
@@ -60,7 +62,7 @@ export function RelatedView({ source, t, reach, onReach, onSpan }: Props) {
       <section aria-labelledby="links-here">
         <h2 id="links-here">Traces that link to this one</h2>
         <Answered of={linking} what="the traces that link here">
-          {(traces) => traces.length === 0 ? <p class="of">None {where}.</p> : (
+          {(traces) => traces.length === 0 ? <p class="of">{none(<>None {where}.</>)}</p> : (
             <>
               <Traces last="To the span">
                 {traces.slice(0, mostRelated).map((r) => row(r.id, r, r.span, spanOf.get(r.targets.find((s) => spanOf.has(s)) ?? '') ?? -1))}
@@ -72,7 +74,7 @@ export function RelatedView({ source, t, reach, onReach, onSpan }: Props) {
       </section>
       <section aria-labelledby="links-away">
         <h2 id="links-away">Traces that this one links to</h2>
-        {out.length === 0 ? <p class="of">None of its spans has a link to another trace.</p> : (
+        {out.length === 0 ? <p class="of">{none('None of its spans has a link to another trace.')}</p> : (
           <Traces last="From the span">
             {listed.map((l) => row(l.id, linked.state === 'loaded' ? linked.answer.value.find((r) => r.id === l.id) : undefined, l.span, l.from))}
           </Traces>

@@ -1,0 +1,66 @@
+package clewapi
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/clewtrace/clew/frontend/analysis/breakdown"
+	"github.com/clewtrace/clew/frontend/analysis/llm"
+	"github.com/clewtrace/clew/frontend/analysis/tracediff"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
+)
+
+// Of the calls to a model, four get a 429 with the error status, two a 500 without it, and one succeeds.
+func TestOneOutcomeOnAllPages(t *testing.T) {
+	l := newRolesLab(t)
+	for i, code := range []int{429, 429, 429, 429, 500, 500, 200} {
+		call := answering(calling("agent", "models.example"), code)
+		call.Attributes["gen_ai.request.model"] = "m"
+		call.Status = spans.ErrorIf(code == 429)
+		l.chain(i, false, served("web", "/ask"), call)
+	}
+	l.Push("shop", true)
+	with429, with500 := spans.TraceID(1), spans.TraceID(9)
+	for _, c := range []struct {
+		rules               []string
+		failed, refused, ok int
+		in429, in500        int // the errors of one trace
+	}{
+		{nil, 2, 4, 1, 0, 1},
+		{[]string{"agent | * | 429 => failed"}, 6, 0, 1, 1, 1},
+		{[]string{"* | 500 => ok"}, 0, 4, 3, 0, 0},
+	} {
+		l.configure(nil, c.rules)
+		want := func(what string, got any, n int) {
+			t.Helper()
+			l.want(fmt.Sprint(c.rules, " ", what), got, fmt.Sprint(n))
+		}
+		for _, params := range [][]string{nil, {"service", "agent"}, {"service", "web", "match", "trace"}} {
+			list := askRoles[traceList](l, "search", append(params, "failed", "true", "outcomes", "true")...)
+			want(fmt.Sprint("the search ", params), len(list.Traces), c.failed)
+			for _, listed := range list.Traces {
+				want("the badge", listed.Errors, 1)
+			}
+		}
+		want("Errors", askRoles[errorsAnswer](l, "errors").Spans, c.failed)
+		want("refusals on Errors", askRoles[errorsAnswer](l, "errors", "outcome", "refused").Spans, c.refused)
+
+		perRequest := 0.0
+		for _, n := range askRoles[breakdown.Answer](l, "breakdown", "service", "web").Nodes {
+			perRequest += n.Selection.Errors
+		}
+		want("Breakdown", fmt.Sprintf("%.0f", 7*perRequest), c.failed)
+
+		models := askRoles[llm.Overview](l, "llm").Total
+		want("Models", models.Errors, c.failed)
+		want("refusals on Models", models.Refused, c.refused)
+		want("the spans behind Models", askRoles[spansAnswer](l, "spans", "llm", "true", "failed", "true").StoredSpans, c.failed)
+		want("the transcript", askRoles[llm.Transcript](l, "llm", "trace", fmt.Sprintf("%x", with500[:])).Total.Errors, c.in500)
+
+		diff := askRoles[tracediff.Diff](l, "compare", "a", fmt.Sprintf("%x", with429[:]), "b", fmt.Sprintf("%x", with500[:]))
+		want("trace A", diff.A.Errors, c.in429)
+		want("trace B", diff.B.Errors, c.in500)
+		typical := askRoles[struct{ Typical tracediff.Typical }](l, "compare", "a", fmt.Sprintf("%x", with429[:]), "span", "2")
+		want("the typical calls", typical.Typical.Calls, c.ok)
+	}
+}
