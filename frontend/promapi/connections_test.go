@@ -35,15 +35,16 @@ func TestFailedConnectionsAreFailedCalls(t *testing.T) {
 		}
 	}
 	ledger := spans.Attributes{"db.system.name": "postgresql", "server.address": "ledger"}
+	unnamed := spans.Attributes{"db.system.name": "postgresql"}
 	add(-120, 5, false, ledger, "SELECT")
-	add(-120, 5, false, ledger, "pg-pool.connect")
+	add(-120, 5, false, unnamed, "pg-pool.connect")
 	add(0, 7, true, ledger, "pg-pool.connect", "pg.connect")
 	l.Push(tenant.Single, true)
 	add(1, 3, true, ledger, "SELECT", "pg.connect")
 	add(2, 20, true, ledger, "SELECT")
 	add(2, 9, true, ledger, "sql.rows")
 	// Only the earlier spans tell whose pool this is.
-	add(3, 4, true, spans.Attributes{"db.system.name": "postgresql"}, "pg-pool.connect")
+	add(3, 4, true, unnamed, "pg-pool.connect")
 	add(3, 2, true, spans.Attributes{"server.address": "bank.example"}, "tcp.connect")
 	l.Push(tenant.Single, false)
 

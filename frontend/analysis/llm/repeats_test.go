@@ -27,7 +27,7 @@ func TestSiblingsForOneCall(t *testing.T) {
 		"only the outer has usage": {"sdk", used, nil, one},
 		"concurrent calls":         {"wrapper", used, used, genai.Usage{Calls: 2, Tokens: genai.Tokens{Input: 200, Output: 20}, Cost: 400}},
 		"failure without a status": {"sdk", nil, attributes{httpStatus: 503}, genai.Usage{Calls: 1, Errors: 1}},
-		"refusal":                  {"sdk", attributes{httpStatus: 429}, nil, genai.Usage{Calls: 1, Errors: 1}},
+		"refusal":                  {"sdk", attributes{httpStatus: 429}, nil, genai.Usage{Calls: 1, Refused: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLab(t)

@@ -61,7 +61,7 @@ func TestFewRowsCostFewPages(t *testing.T) {
 	b := oneFailedCall(t, nil)
 	var ofErrors, ofSearch block.Usage
 	found := NewBuilder(0)
-	reader := must(NewReader(&Request{Where: errorkind.AnyError()}))
+	reader := must(NewReader(&Request{Where: errorkind.AnyError() + " && status = error && kind = client"}))
 	if err := reader.Read(block.WithUsage(derivedtest.Context(t), &ofErrors), b, nil, nil, found); err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ func withoutIDs(word string) string {
 	}
 	var parts []string
 	for part := range strings.SplitSeq(word, "_") {
-		if isID(part) || !isOneCase(part) && !hasWord(part) {
+		if isID(part) || looksRandom(part) {
 			part = withoutNumber(part)
 		}
 		if part != Gap || len(parts) == 0 || !strings.HasSuffix(parts[len(parts)-1], Gap) {
@@ -29,11 +29,18 @@ func hasPlainPart(word string) bool {
 		return false
 	}
 	for part := range strings.SplitSeq(word, "_") {
-		if len(part) >= minPlain && !isID(part) && !isHex(part) && (isOneCase(part) || hasWord(part)) {
+		if looksRandom(part) { // a prefix such as cus_ comes before the random text
+			return false
+		}
+		if len(part) >= minPlain && !isID(part) && !isHex(part) {
 			return true
 		}
 	}
 	return false
+}
+
+func looksRandom(part string) bool {
+	return !isOneCase(part) && !hasWord(part) && withoutNumber(part) == Gap
 }
 
 func isOneCase(s string) bool { return s == strings.ToLower(s) || s == strings.ToUpper(s) }
@@ -46,7 +53,7 @@ func withoutNumber(name string) string {
 		return Gap
 	}
 	before, after := name[:first], strings.TrimLeft(name[first:], digits)
-	endsAsName := after == "" || isUpper(after[0]) && !hasDigit(after)
+	endsAsName := after == "" || isUpper(after[0]) && !hasDigit(after) && !isOneCase(name)
 	if !endsAsName || isHex(name) || !hasWord(before) && !hasWord(after) {
 		return Gap
 	}

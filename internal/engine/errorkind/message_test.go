@@ -26,6 +26,7 @@ func TestTemplate(t *testing.T) {
 		"no utf8 in S3 over HTTP2":          {"no utf8 in S3 over HTTP2"},
 		`"index" is null in getElementById`: {`"index" is null in getElementById`},
 		"'address_line<*>'":                 {"'address_line2'", "'address_line10'"},
+		"no getUserV<*>_field":              {"no getUserV2_field"},
 		"'avatar_url_<*>'":                  {"'avatar_url_v2'"},
 		"no phone<*> in getUserV<*>":        {"no phone2 in getUserV2"},
 		"bad md<*>Checksum of s3_bucket":    {"bad md5Checksum of s3_bucket"},
