@@ -164,7 +164,6 @@ var (
 		{"orders", "IllegalStateException|expiry is locked", "Orders.expire"},
 		{"mailer", "IllegalStateException|cannot render the receipt", "Mailer.receipt"},
 		{"orders", "HTTP 503|", ""},
-		{"orders", "HTTP 404|", ""},
 		{"stock", "HTTP 500|", ""},
 	}
 	ofTickets = []provoked{
@@ -179,7 +178,6 @@ var (
 		{"stock", "pool timed out while loading item", "main.rs"},
 		{"stock", "has an invalid price", "main.rs"},
 		{"kiosk", "index out of bounds", ""},
-		{"kiosk", "HTTP 404|", ""},
 	}
 	ofFastAPI = []provoked{
 		{"api", "ZeroDivisionError|division by zero", "user"},
@@ -213,7 +211,6 @@ var provokedIn = map[string][]provoked{
 		{"pricer", "gRPC UNKNOWN|IllegalStateException|no book", "Pricer.get"},
 		{"pricer", "gRPC INTERNAL|", ""},
 		{"quotes", "gRPC DEADLINE_EXCEEDED|", ""},
-		{"quotes", "gRPC NOT_FOUND|", ""},
 		{"quotes", "HTTP 503|", ""},
 	},
 	"agent-javalin-vertx": {
@@ -234,13 +231,12 @@ var provokedIn = map[string][]provoked{
 		{"store", "UniqueViolation|duplicate key", ""},
 		{"store", "ConnectionRefusedError|Max retries exceeded", ""},
 		{"store", "HTTP 503|", ""},
-		{"store", "HTTP 404|", ""},
 	},
 	"grpcio":                          {{"stock", "RuntimeError|the index is damaged", "get"}, {"stock", "gRPC INTERNAL|no such item", "get"}},
 	"models-openinference":            {{"assistant", "HTTP 503|", ""}},
 	"models-openllmetry":              {{"assistant", "HTTP 503|", ""}},
 	"models-otel":                     {{"assistant", "HTTP 503|", ""}},
-	"envoy-sidecars-only":             append(slices.Clip(ofMesh), provoked{"productpage", "HTTP 404|no route", ""}, provoked{"productpage", "HTTP 403|", ""}),
+	"envoy-sidecars-only":             append(slices.Clip(ofMesh), provoked{"productpage", "HTTP 404|no route", ""}),
 	"envoy-sidecars-and-sdk":          append(slices.Clip(ofMesh[:4]), provoked{"productpage", "HTTP 503|injected a fault", ""}),
 	"envoy-zipkin":                    append(slices.Clip(ofMesh), provoked{"ratings", "gRPC DATA_LOSS|no ratings", ""}),
 	"envoy-gateway-with-client-spans": {{"istio-ingressgateway", "HTTP 503|circuit breaker", ""}, {"details", "HTTP 500|", ""}},
@@ -253,8 +249,14 @@ var provokedIn = map[string][]provoked{
 	"tornado-falcon":                  {{"chat", "KeyError|'room'", "get"}, {"profiles", "HTTP 503|", ""}},
 }
 
-// refusedIn has the exceptions by which the inner spans of some programs refuse a request.
+// refusedIn has the exceptions by which the inner spans of some programs refuse a request, and the codes of calls that were
+// refused, although their callers mark them as errors.
 var refusedIn = map[string][]string{
+	"agent-webflux-grpc":           {"gRPC NOT_FOUND|"},
+	"axum-conventions":             {"HTTP 404|"},
+	"axum-plain":                   {"HTTP 404|"},
+	"envoy-sidecars-only":          {"HTTP 403|"},
+	"flask":                        {"HTTP 404|"},
 	"hapi-aiohttp":                 {"Too Many Requests", "Unauthorized", "Not Found"},
 	"nestjs-pg":                    {"NotFoundException", "ThrottlerException", "UnauthorizedException", "BadRequestException"},
 	"fastify-koa":                  {"No such cart", "No such product", "ForbiddenError"},

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -115,8 +116,12 @@ func (a *api) countValues(ctx context.Context, t tenant.ID, pipeline string, wit
 		return values, err
 	}
 	failed := "status = error" // which is cheaper to test
-	if totals.ByOutcome {
-		failed = `span:outcome = "failed"`
+	overrules, err := a.overrulesWithin(ctx, t, storage.TimeRange{Start: start, End: within.End}, out)
+	if err != nil {
+		return values, err
+	}
+	if totals.ByOutcome || !overrules.IsEmpty() {
+		failed = overrules.Outcome(derived.OutcomeFailed)
 	}
 	c, err := a.comparisonOf(url.Values{"q": {pipeline}, "selection": {filterOf(failed)}})
 	if err != nil {

@@ -64,3 +64,15 @@ func TestOneOutcomeOnAllPages(t *testing.T) {
 		want("the typical calls", typical.Typical.Calls, c.ok)
 	}
 }
+
+func TestLinkOfFailedCallsFindsFailedConnections(t *testing.T) {
+	l := newRolesLab(t)
+	connect := spans.Span{Service: "web", Name: "pg.connect", Kind: clientKind, Attributes: spans.Attributes{"db.system.name": "postgresql", "server.address": "ledger"}}
+	for i, failed := range []bool{true, true, false} {
+		l.chain(i, failed, connect)
+	}
+	l.Push("shop", true)
+	for more, want := range map[string]string{`,"error":"true"`: "2", `,"edge.connection_type":"database","span.outcome":"failed"`: "2", "": "0"} {
+		l.want(more, len(askRoles[traceList](l, "search", "tags", `{"edge.server":"ledger"`+more+"}").Traces), want)
+	}
+}

@@ -3,6 +3,7 @@ package clewapi
 import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 )
 
@@ -19,6 +20,7 @@ func edgeConditions(tags map[string]string, s subject) ([]string, error) {
 	if f.Failed = tags["error"] == "true"; f.Failed {
 		delete(tags, "error")
 	}
+	f.Connections = f.Failed || s.outcome == derived.OutcomeFailed // as the metrics count them
 	condition, err := f.Condition()
 	if err != nil {
 		return nil, frontend.BadParam("tags", "%v", err)

@@ -34,7 +34,7 @@ func (r *Ruler) newEvaluator(q Querier) *evaluator {
 	e := &evaluator{ruler: r, querier: q}
 	e.requests = &evaluator{ruler: r, querier: onlyRequests{e.withRoles()}}
 	for _, each := range []*evaluator{e, e.requests} {
-		counted := traffic.WithFailedConnections{Calls: each.querier, Stored: q, Limits: r.o.Limits}
+		counted := traffic.WithFailedConnections{Calls: each.querier, Stored: q, Limits: r.o.Limits, ByOutcome: each == e.requests}
 		each.engine = promeval.New(r.o.PromQL, promeval.Options{Source: counted, Limits: r.o.Limits, MaxMetricsRange: r.o.MaxMetricsRange,
 			Models: genai.Series(q, r.o.Limits), Events: r.o.Events, Extra: each.series, Follow: each.follow, SkipCheck: true, Logger: r.o.Logger})
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -27,6 +28,9 @@ type search struct {
 
 // environmentParam selects an environment in the web app.
 const environmentParam = "environment"
+
+// statusTag selects spans by the status that they were sent with.
+const statusTag = "otel.status_code"
 
 // searchPage is where links lead. Clew's finds a span name or an operation, and Jaeger's only a span name.
 type searchPage struct {
@@ -51,6 +55,11 @@ func (s *search) link(ui string, at time.Time) string {
 	put(environmentParam, s.environment)
 	if s.requests {
 		s.tags[traffic.RoleTag] = string(derived.RoleRequest)
+	}
+	// The web app takes error=true for the outcome, except beside the tags of an edge.
+	if s.tags["error"] == "true" && !s.requests && s.tags[spanfilter.TagClient]+s.tags[spanfilter.TagServer]+s.tags[spanfilter.TagConnection] == "" {
+		delete(s.tags, "error")
+		s.tags[statusTag] = "ERROR"
 	}
 	if len(s.tags) > 0 {
 		text, _ := json.Marshal(s.tags) // strings
@@ -81,7 +90,7 @@ func serviceNamespaceOf(link url.Values) string { return tagsOf(link)[semconv.Se
 // measureOf returns episodeJSON.Measure for the parameters of a link, which is how an alert stores the hints of its rule.
 func measureOf(link url.Values) string {
 	switch tags := tagsOf(link); {
-	case tags["error"] == "true", tags[traffic.OutcomeTag] == string(derived.OutcomeFailed):
+	case tags["error"] == "true", tags[statusTag] != "", tags[traffic.OutcomeTag] == string(derived.OutcomeFailed):
 		return "errors"
 	case link.Has("minDuration"), link.Has("sort"):
 		return "duration"

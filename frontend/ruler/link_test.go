@@ -21,7 +21,7 @@ func TestLinks(t *testing.T) {
 		minutes int64
 	}{
 		{`sum by (service) (rate(` + calls + `{status_code="STATUS_CODE_ERROR",span_kind="SPAN_KIND_SERVER"}[10m])) / sum by (service) (rate(` + calls + `[10m])) > .1`,
-			[]string{"service", "a&b=c#d"}, `service=a&b=c#d&tags={"error":"true","span.kind":"server"}`, 10},
+			[]string{"service", "a&b=c#d"}, `service=a&b=c#d&tags={"otel.status_code":"ERROR","span.kind":"server"}`, 10},
 		{`sum(rate(` + calls + `{service="a"}[1m])) > sum(rate(` + calls + `{service="b"}[1m]))`, nil, ``, 5},
 		{`histogram_quantile(.95, sum by (le, http_route) (rate(traces_spanmetrics_latency_bucket{service="a",span_name="GET /"}[5m]))) > 0.5`,
 			[]string{"http_route", "/cart"}, `minDuration=268ms&operation=GET /&service=a&sort=slowest&tags={"http.route":"/cart"}`, 5},
@@ -38,7 +38,7 @@ func TestLinks(t *testing.T) {
 		{`sum(rate(` + calls + `{service="api",service_namespace="shop"}[5m])) > 1`, nil, `service=api&tags={"service.namespace":"shop"}`, 5},
 		{`sum by (environment) (rate(` + calls + `[5m])) > 1`, []string{"environment", "prod"}, `environment=prod`, 5},
 		{`sum by (environment) (rate(` + calls + `[5m])) > 1`, []string{"environment", "<other>"}, ``, 5},
-		{`sum(rate(` + failures + `{environment="prod"}[5m])) > 1`, nil, `environment=prod&tags={"error":"true"}`, 5},
+		{`sum(rate(` + failures + `{environment="prod"}[5m])) > 1`, nil, `environment=prod&tags={"otel.status_code":"ERROR"}`, 5},
 		{`label_replace(sum(rate(` + calls + `[5m])), "environment", "prod", "", "")`, []string{"environment", "prod"}, ``, 5},
 		{`{ } | rate() by (span:environment) > 1`, []string{"span_environment", "prod"}, `environment=prod`, 5},
 		{`sum by (environment) (rate(` + calls + `[5m])) > 1`, nil, `environment=<none>`, 5},
@@ -48,7 +48,7 @@ func TestLinks(t *testing.T) {
 		{`sum(rate(` + calls + `{environment!="test"}[5m])) > 1`, nil, ``, 5},
 		{`(sum by (environment) (rate(` + calls + `[5m])) or vector(0)) < 1`, nil, ``, 5},
 		{`{ span:environment != "test" } | rate() > 1`, nil, ``, 5},
-		{`errors:1h > 3`, []string{"service", "a"}, `service=a&tags={"error":"true"}`, 60},
+		{`errors:1h > 3`, []string{"service", "a"}, `service=a&tags={"otel.status_code":"ERROR"}`, 60},
 		{`{ resource.service.name = "a" && span.http.status_code = 503 && duration > 1.5ms && kind = client } | rate() by (name, span.db.system) > 1`,
 			[]string{"name", "SELECT", "span_db_system", "redis"}, `minDuration=1500us&operation=SELECT&service=a&tags={"db.system":"redis","http.status_code":"503","span.kind":"client"}`, 5},
 		{`({ status = error || name = "x" } | rate() by (resource.service.name)) / ({ } | rate() by (resource.service.name))`, []string{"resource_service_name", "a"}, `service=a`, 5},

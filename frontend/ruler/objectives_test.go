@@ -129,7 +129,7 @@ func TestObjectiveBurns(t *testing.T) {
 		if got := a.Annotations["description"]; got != want {
 			t.Errorf("got %s", got)
 		}
-		if link, _ := url.QueryUnescape(a.GeneratorURL); link != `http://ui/single-tenant/search?end=946684980000000&service=shop&start=946681380000000&tags={"error":"true","span.kind":"server"}` {
+		if link, _ := url.QueryUnescape(a.GeneratorURL); link != `http://ui/single-tenant/search?end=946684980000000&service=shop&start=946681380000000&tags={"otel.status_code":"ERROR","span.kind":"server"}` {
 			t.Errorf("link is %s", link)
 		}
 		l.wantFiring(7, "ErrorBudgetBurningFast")

@@ -143,8 +143,11 @@ func (a *Answer) Bytes() (n int64) {
 // Graph returns GraphOf the rules by which the querier has found edges.
 func (a *Answer) Graph() int { return GraphOf(a.Rules) }
 
+// connectedGraph is OutcomeGraph as metrics count it, with failed connections. No block has it.
+const connectedGraph = 5
+
 // GraphOf identifies the edges under the ID of some derived.Rules: by the graph's rules, and by the table of dialects.
-func GraphOf(rulesID string) int { return OutcomeGraph + 100*derived.DialectsIn(rulesID) }
+func GraphOf(rulesID string) int { return connectedGraph + 100*derived.DialectsIn(rulesID) }
 
 // Series has the points that have calls, in time order.
 type Series struct {

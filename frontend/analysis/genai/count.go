@@ -176,7 +176,7 @@ func (t Tokens) clamped() Tokens {
 type Usage struct {
 	Calls  float64 `json:"calls"`
 	Errors float64 `json:"errors"`
-	// Refused calls, such as those with a provider's 429, are not among the Errors.
+	// Refused calls, such as those with the HTTP code 429, are not among the Errors.
 	Refused float64 `json:"refused,omitempty"`
 	Tokens  Tokens  `json:"tokens"`
 	// Cost is a lower bound if there are CallsWithoutUsage, CallsWithZeroTokens, CallsWithUnknownUsage or

@@ -57,7 +57,7 @@ type Step struct {
 	// Start is in Unix milliseconds, and Duration in seconds.
 	Start    int64   `json:"start"`
 	Duration float64 `json:"duration"`
-	// Error is the status message of a failed span, or "failed".
+	// Error is the status message of a failed or refused span, or else its outcome.
 	Error string `json:"error,omitempty"`
 	// Usage is what the step adds to the total. Repeats says that it has reported tokens of other steps too.
 	Usage   *genai.Usage `json:"usage,omitempty"`

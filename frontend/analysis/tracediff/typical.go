@@ -47,7 +47,7 @@ type Finder struct {
 	MaxResults int
 	// RestsOn is called with the completeness of each query.
 	RestsOn func(*storage.Completeness)
-	// Overrules returns those of a service in a time range. It may be nil.
+	// Overrules returns those of a service in a time range.
 	Overrules func(within storage.TimeRange, service string) (traffic.Overrules, error)
 }
 
@@ -96,9 +96,6 @@ func (tr *Tree) probeCondition(resource pcommon.Resource) string {
 func (f *Finder) successCondition(service string, w *window) (string, error) {
 	is := derived.OutcomeCondition
 	own := "!(" + is(derived.OutcomeFailed) + " || " + is(derived.OutcomeRefused) + " || " + is(derived.OutcomeCancelled) + ")"
-	if f.Overrules == nil {
-		return own, nil
-	}
 	overrules, err := f.Overrules(storage.TimeRange{Start: w.start, End: w.end}, service)
 	return overrules.Correct(own, derived.OutcomeOK), err
 }

@@ -21,11 +21,13 @@ import (
 // has no duration. Detection and the map do not use it, because they tell connections from calls.
 //
 // One attempt fails in all the stages that enclose each other, and often in a call too. So in each minute only the stage
-// with the most failures counts, and only beyond the failed calls. The sum of a step does not depend on its length.
+// with the most failures counts, and only beyond the failed calls.
 type WithFailedConnections struct {
 	// Calls answers the requests. Stored is asked for the connections, so it must not leave out any spans.
 	Calls, Stored rollups.Source
 	Limits        *limits.Source
+	// ByOutcome says that Calls counts errors as for rollups.Request.HTTPErrors, whatever it is asked.
+	ByOutcome bool
 }
 
 // Rollups implements rollups.Source. Unless connections have failed, edges take one more request, or two beyond a day.
@@ -34,20 +36,22 @@ func (w WithFailedConnections) Rollups(ctx context.Context, id tenant.ID, req *r
 	if err != nil || req.Subject != rollups.Edges {
 		return a, err
 	}
-	c := &connections{source: w.Stored, tenant: id, of: req, completeness: &a.Completeness}
+	c := &connections{source: w.Stored, tenant: id, of: req, byOutcome: w.ByOutcome || req.HTTPErrors, completeness: &a.Completeness}
 	c.recall = rollups.Minute(RulesOf(w.Limits, id).Affordable(ctx) / time.Minute)
 	spells, err := c.findSpells(ctx)
 	if err != nil {
 		return nil, err
 	}
+	var failed []rollups.Series
 	for _, s := range spells {
-		failed, err := c.failedIn(ctx, s)
+		more, err := c.failedIn(ctx, s)
 		if err != nil {
 			return nil, err
 		}
-		if len(failed) > 0 {
-			a.Series = Regroup(append(a.Series, failed...), req.By)
-		}
+		failed = append(failed, more...)
+	}
+	if len(failed) > 0 {
+		a.Series = Regroup(append(a.Series, failed...), req.By)
 	}
 	return a, nil
 }
@@ -57,6 +61,7 @@ type connections struct {
 	source       rollups.Source
 	tenant       tenant.ID
 	of           *rollups.Request
+	byOutcome    bool
 	completeness *storage.Completeness
 	// recall is how far before a spell the calls are looked for that tell whom a connection was for.
 	recall rollups.Minute
@@ -65,7 +70,7 @@ type connections struct {
 // spell is a time in which the connections of some services have failed.
 type spell struct {
 	from, to rollups.Minute
-	services []string
+	names    []string // for rollups.Request.Services
 }
 
 // longestSpell bounds the minutes of one answer.
@@ -75,12 +80,13 @@ func (c *connections) read(ctx context.Context, req rollups.Request) ([]rollups.
 	if req.From == req.To {
 		return nil, nil
 	}
-	req.Environment, req.Weighted = c.of.Environment, c.of.Weighted
+	req.Environment, req.HTTPErrors = c.of.Environment, c.byOutcome
 	a, err := c.source.Rollups(ctx, c.tenant, &req)
 	if err != nil {
 		return nil, err
 	}
 	c.completeness.AddFailed(a.Completeness.Failed)
+	c.completeness.Estimated = c.completeness.Estimated || a.Completeness.Estimated
 	return a.Series, nil
 }
 
@@ -113,43 +119,44 @@ func (c *connections) findSpells(ctx context.Context) (spells []spell, _ error) 
 	return spells, nil
 }
 
-// readSpell returns the spans with a stage of a spell's services, and the edges that they may belong to.
-func (c *connections) readSpell(ctx context.Context, s spell, step rollups.Minute) (stages, edges []rollups.Series, err error) {
-	req := rollups.Request{From: s.from, To: s.to, Step: uint32(step), Services: slices.Compact(slices.Sorted(slices.Values(s.services)))}
-	req.By = rollups.ByService | rollups.ByNamespace | rollups.ByEnvironment | ByStages
-	if stages, err = c.read(ctx, req); err != nil {
-		return nil, nil, err
+// readIn reads a spell in steps of some minutes, or in one step for 0.
+func (c *connections) readIn(ctx context.Context, s spell, subject rollups.Subject, step uint32) ([]rollups.Series, error) {
+	req := rollups.Request{Subject: subject, From: s.from, To: s.to, Step: cmp.Or(step, uint32(s.to-s.from)), By: byEnds | rollups.ByEnvironment, Weighted: c.of.Weighted}
+	req.Services = slices.Compact(slices.Sorted(slices.Values(s.names)))
+	if subject == rollups.Operations {
+		req.By = rollups.ByService | rollups.ByNamespace | rollups.ByEnvironment | ByStages
 	}
-	stages = slices.DeleteFunc(stages, func(o rollups.Series) bool { return o.Stage == derived.NoStage })
-	req.Subject, req.By = rollups.Edges, byEnds|rollups.ByEnvironment
-	edges, err = c.read(ctx, req)
-	return stages, edges, err
+	return c.read(ctx, req)
 }
 
 // failedIn returns what a spell adds to the answer.
 func (c *connections) failedIn(ctx context.Context, s spell) ([]rollups.Series, error) {
-	stages, edges, err := c.readSpell(ctx, s, 1)
+	operations, err := c.readIn(ctx, s, rollups.Operations, 1)
 	if err != nil {
 		return nil, err
 	}
-	// A connect often names its peer less fully than the calls do, and an outage may have left no call in the spell.
-	before := spell{s.from - min(s.from, c.recall), s.from, s.services}
-	earlierStages, earlierEdges, err := c.readSpell(ctx, before, before.to-before.from)
-	if err != nil {
+	failing := spell{from: s.to, to: s.from, names: s.names}
+	for i := range operations {
+		for _, p := range operations[i].Points {
+			if isConnecting(operations[i].Stage) && p.Errors > 0 {
+				failing.from, failing.to = min(failing.from, p.Minute), max(failing.to, p.Minute+1)
+			}
+		}
+	}
+	if failing.from >= failing.to { // they have just expired or been deleted
+		return nil, nil
+	}
+	failures, err := c.assign(ctx, failing, operations)
+	if err != nil || len(failures) == 0 {
 		return nil, err
 	}
-	peers := PeersOfStages(append(earlierStages, stages...), append(earlierEdges, edges...))
-	failures := map[rollups.Key]edgeFailures{}
-	for i := range stages {
-		k := &stages[i].Key
-		edge := rollups.Key{Client: CallerOf(k), Server: peers[SourceOf(k)], Environment: k.Environment}
-		if !isConnecting(k.Stage) || !isStore(edge.Server) || !c.wants(&edge) {
-			continue
-		}
-		if failures[edge] == nil {
-			failures[edge] = edgeFailures{}
-		}
-		failures[edge].add(&stages[i])
+	failing.names = nil
+	for edge := range failures {
+		failing.names = append(failing.names, edge.Server.Name)
+	}
+	edges, err := c.readIn(ctx, failing, rollups.Edges, 1)
+	if err != nil {
+		return nil, err
 	}
 	for i := range edges {
 		if f := failures[edges[i].Key]; f != nil {
@@ -163,6 +170,33 @@ func (c *connections) failedIn(ctx context.Context, s spell) ([]rollups.Series, 
 	}
 	slices.SortFunc(out, func(a, b rollups.Series) int { return a.Compare(&b.Key) }) // so that weights add up alike every time
 	return out, nil
+}
+
+// assign returns the failed connections among the operations of a spell, by those of their edges that the request wants.
+// A connect often names its peer less fully than the calls do, and an outage leaves no call. So it looks back.
+func (c *connections) assign(ctx context.Context, s spell, operations []rollups.Series) (map[rollups.Key]edgeFailures, error) {
+	s.from -= min(s.from, c.recall)
+	var known [rollups.Subjects][]rollups.Series
+	for subject := range known {
+		var err error
+		if known[subject], err = c.readIn(ctx, s, rollups.Subject(subject), 0); err != nil {
+			return nil, err
+		}
+	}
+	peers := PeersOfStages(known[rollups.Operations], known[rollups.Edges])
+	failures := map[rollups.Key]edgeFailures{}
+	for i := range operations {
+		o := &operations[i]
+		edge := rollups.Key{Client: CallerOf(&o.Key), Server: peers[SourceOf(&o.Key)], Environment: o.Environment}
+		if !isConnecting(o.Stage) || !isStore(edge.Server) || !c.wants(&edge) || o.Total().Errors == 0 {
+			continue
+		}
+		if failures[edge] == nil {
+			failures[edge] = edgeFailures{}
+		}
+		failures[edge].add(o)
+	}
+	return failures, nil
 }
 
 func (c *connections) wants(edge *rollups.Key) bool {

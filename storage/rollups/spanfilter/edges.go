@@ -29,6 +29,8 @@ const (
 type EdgeFilter struct {
 	Client, Server, Connection string
 	Failed                     bool // only calls with an error at either end
+	// Connections adds the spans with a stage that name a database or a cache.
+	Connections bool
 }
 
 // Condition returns a TraceQL condition for the spans that count as calls of the edges. It follows the
@@ -46,10 +48,15 @@ func (f EdgeFilter) Condition() (string, error) {
 	case "":
 		g.parentIsClient = parentIsClient // the test for its stage would make the condition half as long again
 		calls = anyOf(f.direct(g), allOf(anyOf(f.database(g), f.messaging(g), f.virtual(g)), g.noStage))
+		if f.Connections {
+			calls = anyOf(f.direct(g), f.database(g), allOf(anyOf(f.messaging(g), f.virtual(g)), g.noStage))
+		}
 	case DirectTagValue:
 		calls = f.direct(g)
 	case string(rollups.ToDatabase):
-		calls = allOf(f.database(g), g.noStage)
+		if calls = f.database(g); !f.Connections {
+			calls = allOf(calls, g.noStage)
+		}
 	case string(rollups.MessagingSystem):
 		calls = allOf(f.messaging(g), g.noStage)
 	case string(rollups.VirtualNode):

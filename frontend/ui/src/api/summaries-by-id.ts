@@ -1,7 +1,7 @@
 import type * as api from '../model/schema';
 import type { TraceSummary } from '../model/summaries';
 import { getText, parseJSON, type Answer } from './http';
-import { getOutcomes, withLacksOf } from './trace';
+import { getOutcomes, withLacksOf, type Outcomes } from './trace';
 
 // The v3 API cannot fetch several traces by ID, but the legacy API can. It returns whole traces, which this file
 // summarizes as the server does for a search.
@@ -33,11 +33,18 @@ export interface TracesByID {
   missing: string[];
 }
 
+/** Each request for outcomes reads a whole trace. */
+const atOnce = 6;
+
 export async function getSummariesByID(ids: string[], signal?: AbortSignal): Promise<Answer<TracesByID>> {
   const { value, incomplete } = await getText('api/traces', ids.map((id) => ['traceID', id]), signal);
   const { data, errors } = parseJSON<Envelope>(value);
-  const outcomes = await Promise.all((data ?? []).map((t) => getOutcomes(t.traceID, signal)));
-  const found = (data ?? []).map((t, i) => summarize(t, outcomes[i]?.value));
+  const traces = data ?? [];
+  const outcomes: Outcomes[] = [];
+  while (outcomes.length < traces.length) {
+    outcomes.push(...await Promise.all(traces.slice(outcomes.length, outcomes.length + atOnce).map((t) => getOutcomes(t.traceID, signal))));
+  }
+  const found = traces.map((t, i) => summarize(t, outcomes[i]?.value));
   const missing = (errors ?? []).map((e) => e.traceID?.padStart(32, '0') ?? '').filter(Boolean);
   return { value: { found, missing }, incomplete: outcomes.reduce((lacks, o) => withLacksOf(o, lacks), incomplete) };
 }

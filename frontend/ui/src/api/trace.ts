@@ -21,7 +21,7 @@ export async function getTrace(id: string, signal?: AbortSignal): Promise<Answer
   return { value: { traces, text, models: !outcomes || !!outcomes.value.models }, incomplete: withLacksOf(outcomes, incomplete) };
 }
 
-type Outcomes = Answer<api.OutcomesResponse> | undefined;
+export type Outcomes = Answer<api.OutcomesResponse> | undefined;
 
 /** It does not fail, because a trace is worth showing without them. */
 export const getOutcomes = (trace: string, signal?: AbortSignal): Promise<Outcomes> =>

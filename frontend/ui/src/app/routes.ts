@@ -42,7 +42,7 @@ const dependencies = 'Calls to databases, queues and external services';
 export const routes: Route[] = [
   { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, byNamespace: true, hides: codes, load: () => import('../pages/services') },
   { pattern: '/service', within: '/services', timed: true, hides: 'Status codes, versions, exceptions and calls to dependencies', load: () => import('../pages/service') },
-  { pattern: '/search', nav: 'Traces', key: 's', timed: true, load: () => import('../pages/search') },
+  { pattern: '/search', nav: 'Traces', key: 's', timed: true, hides: attributes, load: () => import('../pages/search') },
   { pattern: '/traces', within: '/search', timed: true, hides: attributes, load: () => import('../pages/subject/traces') },
   { pattern: '/incidents', nav: 'Incidents', key: 'n', ...incidents },
   { pattern: '/findings', within: '/incidents', ...incidents },

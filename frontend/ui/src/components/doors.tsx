@@ -58,7 +58,7 @@ export function OtherOutcomes({ of, spans, params }: OutcomesProps) {
     <span class="other-outcomes">
       {present.map((outcome) => (
         <span key={outcome} title={outcomeWords[outcome].meaning}>
-          {' '}<Count n={of[outcome] ?? 0} of={{ ...spans, outcome }} params={params} class="quiet">{groupDigits(of[outcome] ?? 0)} {outcome}</Count>
+          {' '}<Count n={of[outcome] ?? 0} of={{ ...spans, outcome }} params={params} class="quiet">{groupDigits(Math.round(of[outcome] ?? 0))} {outcome}</Count>
         </span>
       ))}
     </span>

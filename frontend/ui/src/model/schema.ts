@@ -2381,7 +2381,7 @@ export interface components {
             errors: number;
             /**
              * Format: double
-             * @description `refused` calls, such as those with a provider's 429, are not among the `errors`.
+             * @description `refused` calls, such as those with the HTTP code 429, are not among the `errors`.
              */
             refused?: number;
             tokens: components["schemas"]["GenaiTokens"];
@@ -2863,7 +2863,7 @@ export interface components {
             p95: number;
             /**
              * Format: double
-             * @description `refused` calls, such as those with a provider's 429, are not among the `errors`.
+             * @description `refused` calls, such as those with the HTTP code 429, are not among the `errors`.
              */
             refused?: number;
             tokens: components["schemas"]["GenaiTokens"];
@@ -2887,7 +2887,7 @@ export interface components {
              * @description `start` is in Unix milliseconds, and `duration` in seconds.
              */
             duration: number;
-            /** @description `error` is the status message of a failed span, or "failed". */
+            /** @description `error` is the status message of a failed or refused span, or else its outcome. */
             error?: string;
             /** @description `history` has the numbers of the input messages that earlier steps show. `input` has the others. */
             history?: number[];

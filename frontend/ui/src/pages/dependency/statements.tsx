@@ -108,7 +108,7 @@ function Row({ of: s, goesOn, calls, isOpen, noun }: { of: Statement; goesOn: bo
         </th>
         <td class="number">
           {formatSeconds(s.now.total)} {!namespaces && <span class="quiet share">{formatPercent(s.share)}</span>}
-          <span class="statement-bar"><i style={{ width: `${s.share * 100}%` }} /></span>
+          {!namespaces && <span class="statement-bar"><i style={{ width: `${s.share * 100}%` }} /></span>}
         </td>
         <td class="number"><Change of={s} goesOn={goesOn} /></td>
         <td class="of-line"><Sparkline values={s.line ?? []} /></td>
