@@ -236,7 +236,7 @@ var provokedIn = map[string][]provoked{
 	"models-openinference":            {{"assistant", "HTTP 503|", ""}},
 	"models-openllmetry":              {{"assistant", "HTTP 503|", ""}},
 	"models-otel":                     {{"assistant", "HTTP 503|", ""}},
-	"envoy-sidecars-only":             append(slices.Clip(ofMesh), provoked{"productpage", "HTTP 404|no route", ""}),
+	"envoy-sidecars-only":             ofMesh,
 	"envoy-sidecars-and-sdk":          append(slices.Clip(ofMesh[:4]), provoked{"productpage", "HTTP 503|injected a fault", ""}),
 	"envoy-zipkin":                    append(slices.Clip(ofMesh), provoked{"ratings", "gRPC DATA_LOSS|no ratings", ""}),
 	"envoy-gateway-with-client-spans": {{"istio-ingressgateway", "HTTP 503|circuit breaker", ""}, {"details", "HTTP 500|", ""}},
@@ -252,15 +252,17 @@ var provokedIn = map[string][]provoked{
 // refusedIn has the exceptions by which the inner spans of some programs refuse a request, and the codes of calls that were
 // refused, although their callers mark them as errors.
 var refusedIn = map[string][]string{
-	"agent-webflux-grpc":           {"gRPC NOT_FOUND|"},
-	"axum-conventions":             {"HTTP 404|"},
-	"axum-plain":                   {"HTTP 404|"},
-	"envoy-sidecars-only":          {"HTTP 403|"},
-	"flask":                        {"HTTP 404|"},
-	"hapi-aiohttp":                 {"Too Many Requests", "Unauthorized", "Not Found"},
-	"nestjs-pg":                    {"NotFoundException", "ThrottlerException", "UnauthorizedException", "BadRequestException"},
-	"fastify-koa":                  {"No such cart", "No such product", "ForbiddenError"},
-	"spring-boot3-micrometer-otlp": {"BadCredentialsException", "AccessDeniedException"},
+	"spring-boot4-otel-conventions": {"HTTP 404|"},
+	"agent-hibernate-kafka":         {"HTTP 404|"},
+	"agent-webflux-grpc":            {"gRPC NOT_FOUND|"},
+	"axum-conventions":              {"HTTP 404|"},
+	"axum-plain":                    {"HTTP 404|"},
+	"envoy-sidecars-only":           {"HTTP 403|", "HTTP 404|no route"},
+	"flask":                         {"HTTP 404|"},
+	"hapi-aiohttp":                  {"Too Many Requests", "Unauthorized", "Not Found"},
+	"nestjs-pg":                     {"NotFoundException", "ThrottlerException", "UnauthorizedException", "BadRequestException"},
+	"fastify-koa":                   {"No such cart", "No such product", "ForbiddenError"},
+	"spring-boot3-micrometer-otlp":  {"BadCredentialsException", "AccessDeniedException", "HTTP 404|"},
 }
 
 // repeatedIn has the types of the exceptions that loggers repeat in another form.

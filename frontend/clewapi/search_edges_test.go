@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
@@ -93,7 +94,8 @@ func TestSearchByEdge(t *testing.T) {
 	pushes := 0
 	l := newSearchLab(t, set, func() bool { pushes++; return pushes == len(set)/2 })
 	now := rollups.OfNanos(traceqltest.Now)
-	graph, err := l.querier.Rollups(t.Context(), tenant.Single, &rollups.Request{Subject: rollups.Edges, From: now - 59, To: now + 1, Step: 1, By: rollups.ByAll})
+	counted := traffic.WithFailedConnections{Calls: l.querier, Stored: l.querier}
+	graph, err := counted.Rollups(t.Context(), tenant.Single, &rollups.Request{Subject: rollups.Edges, From: now - 59, To: now + 1, Step: 1, By: rollups.ByAll, Durations: true})
 	if err != nil || len(graph.Series) < 20 {
 		t.Fatalf("the graph is %+v: %v", graph, err)
 	}
@@ -112,7 +114,7 @@ func TestSearchByEdge(t *testing.T) {
 					want[f] = map[string]bool{}
 				}
 				for _, p := range s.Points {
-					if !f.Failed || p.Errors > 0 {
+					if f.Failed && p.Errors > 0 || !f.Failed && p.Durations.Count() > 0 { // a connection has no duration
 						want[f][edgeTraces[now-p.Minute]] = true
 					}
 				}
@@ -142,6 +144,7 @@ func TestSearchByEdge(t *testing.T) {
 			got = slices.DeleteFunc(got, belowStage)
 			maps.DeleteFunc(traces, func(text string, _ bool) bool { return belowStage(text) })
 		}
+		delete(traces, "shop client! name=tcp.connect server.address=ledger") // only other spans tell that this host is a database
 		if slices.Sort(got); reply.Error != "" || !slices.Equal(got, slices.Sorted(maps.Keys(traces))) {
 			t.Errorf("%+v: %s\n got %q\nwant %q", f, reply.Error, got, slices.Sorted(maps.Keys(traces)))
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage"
@@ -51,6 +52,7 @@ func findTypical(t *testing.T, traces [][]span, below byte, ago time.Duration) *
 		t.Fatal(err)
 	}
 	f := Finder{Querier: stored{data: data}, RestsOn: func(*storage.Completeness) {}}
+	f.Overrules = func(storage.TimeRange, string) (traffic.Overrules, error) { return traffic.Overrules{}, nil }
 	found, err := f.FindTypical(t.Context(), treeOf(t, 1, traces[0]).Below(trace.SpanID{7: below}), ago)
 	if err != nil {
 		t.Fatal(err)
