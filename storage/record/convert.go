@@ -2,10 +2,7 @@ package record
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/clewtrace/clew/internal/protofield"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -21,7 +18,7 @@ type Converter struct {
 	out     []byte
 	dropped map[string]int
 	record  sent
-	counts  map[uint64]uint32 // of the request's records, by the hash of their span and time
+	ids     numbering
 	notes   Notes
 	// These describe the current resource and scope.
 	language  []byte
@@ -46,10 +43,7 @@ func (c *Converter) Notes() Notes { return c.notes }
 // leaves out by reason. The result is valid until the next call. Equal requests give equal spans, so a retry is
 // a duplicate, unless a record has no time at all and gets now. An error means that the request is malformed.
 func (c *Converter) Convert(req []byte, keep Selection, now uint64) (spans []byte, dropped map[string]int, err error) {
-	if c.counts == nil {
-		c.counts = map[uint64]uint32{}
-	}
-	clear(c.counts)
+	c.ids.reset()
 	c.notes = Notes{WrongTimes: c.notes.WrongTimes[:0]}
 	c.keep, c.now, c.out, c.dropped = keep, now, c.out[:0], nil
 	_, err = c.envelope(req, 0)
@@ -174,13 +168,19 @@ func (c *Converter) writeSpan(r *sent, id trace.ID, kind Kind) {
 	var parent trace.SpanID
 	copy(parent[:], r.spanID)
 	at := inNanoseconds(r.timeOr(c.now), c.now)
-	own := c.nextID(id, parent, at)
-	if given := cmp.Or(r.time, r.observed); inWrongUnit(given) || given != 0 && given != at {
+	when := instant{id, parent, at}
+	given := cmp.Or(r.time, r.observed)
+	if given == 0 {
+		when.time = 0
+	}
+	if inWrongUnit(given) || given != 0 && given != at {
 		c.notes.WrongTimes = append(c.notes.WrongTimes, given)
 	}
 
 	b := appendField(c.out, spanTraceID, id[:])
+	var own trace.SpanID // it is set once the event is written
 	b = appendField(b, spanID, own[:])
+	ownAt := len(b) - len(own)
 	if !parent.IsZero() {
 		b = appendField(b, spanParent, parent[:])
 	}
@@ -189,26 +189,14 @@ func (c *Converter) writeSpan(r *sent, id trace.ID, kind Kind) {
 	b = appendTime(b, spanStart, at)
 	b = appendTime(b, spanEnd, at)
 	b, event := open(b, spanEvents)
-	b = trace.CloseField(appendEvent(b, r, kind, at), event)
+	b = appendEvent(b, r, kind, at)
+	own = c.ids.next(when, b[event:])
+	copy(b[ownAt:], own[:])
+	b = trace.CloseField(b, event)
 	if kind == Exception {
 		b = appendField(b, spanStatus, statusError)
 	}
 	c.out = b
-}
-
-// nextID returns the span ID of a record. Its first half counts the records of one span and time, which keeps
-// equal records apart and all in their order. It does not depend on the content, or it would let somebody test
-// guesses of a value that was dropped or redacted.
-func (c *Converter) nextID(id trace.ID, parent trace.SpanID, at uint64) (own trace.SpanID) {
-	var key [32]byte
-	copy(key[:], id[:])
-	copy(key[16:], parent[:])
-	binary.LittleEndian.PutUint64(key[24:], at)
-	hash := xxhash.Sum64(key[:])
-	c.counts[hash]++
-	binary.BigEndian.PutUint32(own[:], c.counts[hash])
-	binary.BigEndian.PutUint32(own[4:], uint32(hash))
-	return own
 }
 
 func appendEvent(b []byte, r *sent, kind Kind, at uint64) []byte {

@@ -2,9 +2,11 @@ package record
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -15,6 +17,9 @@ const Share = 4
 
 // MemoryShare is Share for the budgets that are derived from the memory limit, which has no room for more.
 const MemoryShare = 10
+
+// AnyTime is the range in which to look for the records of known traces. A log may have local time, or a wrong clock.
+var AnyTime = storage.TimeRange{Start: 1, End: math.MaxInt64}
 
 // Kind is the name of the span that stores a record, so that a query can select records by it.
 type Kind string
@@ -57,10 +62,11 @@ type Record struct {
 	id       trace.SpanID // orders the records of one time
 	stored   Kind         // the name of its span
 	severity uint64
+	hasBody  bool
 	source   *source
 }
 
-// List returns the records in a trace of a companion, oldest first. It leaves out those that are hidden from a
+// List returns the records in a trace of a companion, oldest first and each once. It leaves out those that are hidden from a
 // namespace-restricted user. stored may be nil.
 func List(stored *trace.Trace) []Record {
 	if stored == nil {
@@ -83,14 +89,14 @@ func List(stored *trace.Trace) []Record {
 			r := Record{Span: s.Parent, Time: s.Start, Service: sources[scope.Resource].service, Scope: logger, Event: event,
 				id: s.ID, stored: Kind(s.Name()), source: &sources[scope.Resource]}
 			r.Kind = read.readStored(&r)
-			r.severity = read.severity
+			r.severity, r.hasBody = read.severity, len(read.body) > 0
 			list = append(list, r)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Record) int {
 		return cmp.Or(cmp.Compare(a.Time, b.Time), slices.Compare(a.id[:], b.id[:]))
 	})
-	return list
+	return withoutCopies(list)
 }
 
 // Describe names a tenant for people. A companion appears as the log records of its tenant, so that nobody takes it

@@ -109,6 +109,53 @@ func TestRetriesAndOrder(t *testing.T) {
 	}
 }
 
+func TestRecordsThatAreSentAgain(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		time     pcommon.Timestamp
+		requests []string // each letter is a line
+		want     string
+	}{
+		{"a part again", 1000, []string{"ab", "b"}, "ab"},
+		{"other batches", 1000, []string{"ab", "c", "a", "bc"}, "abc"},
+		{"another order", 1000, []string{"ab", "ba"}, "ab"},
+		{"a repeated line", 1000, []string{"abb", "bb"}, "abb"},
+		{"different lines", 1000, []string{"a", "b"}, "ab"},
+		{"no time", 0, []string{"abb", "abb", "c"}, "abbc"},
+	} {
+		var requests [][]byte
+		for _, lines := range append([]string{""}, c.requests...) { // the first arrives at time 0
+			var fill []func(plog.LogRecord)
+			for _, line := range lines {
+				fill = append(fill, func(r plog.LogRecord) {
+					warning(string(line))(r)
+					r.SetTimestamp(c.time)
+				})
+			}
+			requests = append(requests, request(t, fill...))
+		}
+		list, _ := stored(t, requests...)
+		var got []byte
+		for _, r := range list {
+			got = append(got, r.Event[len(r.Event)-1]) // the body is its last field
+		}
+		if slices.Sort(got); string(got) != c.want {
+			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+// TestRedactedLinesStayApart makes two stored lines equal, as a redaction does.
+func TestRedactedLinesStayApart(t *testing.T) {
+	spans, _, err := new(Converter).Convert(request(t, warning("user ann"), warning("user bob")), Selection{}, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if list := listOf(t, bytes.ReplaceAll(spans, []byte("bob"), []byte("ann"))); len(list) != 2 {
+		t.Errorf("%d records, want 2", len(list))
+	}
+}
+
 // FuzzConvert checks that the result has the structure of a request with spans. Where OTLP's own decoder reads the
 // request, the result must be readable too, and each record must be either in it or counted.
 func FuzzConvert(f *testing.F) {
