@@ -41,7 +41,7 @@ type limitedQuerier struct {
 // Run implements call.Runner.
 func (l *limitedQuerier) Run(ctx context.Context, c call.Call) (any, error) {
 	f := c.Kind.FieldsOf(c.Request)
-	if f.Start != nil {
+	if f.Start != nil && !findsRecordsOfTraces(c) {
 		if err := l.limitRange(c.Tenant.Owner(), f.Start, f.End, marginsOf(c)); err != nil {
 			return nil, err
 		}
@@ -53,6 +53,14 @@ func (l *limitedQuerier) Run(ctx context.Context, c call.Call) (any, error) {
 		c.Request = l.limitExemplars(c.Tenant, req)
 	}
 	return l.next.Run(ctx, c)
+}
+
+// findsRecordsOfTraces reports whether a call is one by which analyses find the log records of the traces in the user's
+// range. Those may have any time, so something else bounds such a call: a list of traces, a sample, or the number of records.
+func findsRecordsOfTraces(c call.Call) bool {
+	search, isSearch := c.Request.(*traceql.SearchRequest)
+	isBounded := isSearch && search.Only != nil && (len(search.Only.IDs) > 0 || search.Only.MaxSpans > 0)
+	return c.Tenant.IsLogs() && (isBounded || c.Kind == call.StampTraces)
 }
 
 // marginsOf returns by how much a query may exceed limits.query.max_range. A trace in the user's range may have

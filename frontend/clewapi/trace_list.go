@@ -260,7 +260,7 @@ func (a *api) addOutcomes(ctx context.Context, t tenant.ID, l listRequest, out *
 	if err != nil {
 		return out.unlessRefused(err, "The list does not say which requests have failed")
 	}
-	err = listing.AddLogged(ctx, a.listReader(t, out), outcomes, within)
+	err = listing.AddLogged(ctx, a.listReader(t, out), outcomes)
 	if err != nil && ctx.Err() == nil {
 		out.addTruncation("The list lacks the messages of logged exceptions, which could not be read")
 		return nil

@@ -119,6 +119,8 @@ type bounds struct {
 	// joinedTraces and joinedSpans limit what is read for the logged exceptions of one time range, and joinedOfTrace
 	// the spans and the records of one trace.
 	joinedTraces, joinedSpans, joinedOfTrace int
+	// scannedRecords is the number of a tenant's log records up to which all are scanned for exceptions.
+	scannedRecords int64
 
 	// The rest applies to searches.
 	firstPage    int // traces in the first search
@@ -128,7 +130,7 @@ type bounds struct {
 }
 
 var defaultBounds = bounds{groups: errorcount.MaxGroups, messages: 200, listed: 300, traced: 500, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200,
-	joinedTraces: 50_000, joinedSpans: 500_000, joinedOfTrace: 20_000, tallied: errorcount.MaxTallied}
+	joinedTraces: 50_000, joinedSpans: 500_000, joinedOfTrace: 20_000, scannedRecords: 1_000_000, tallied: errorcount.MaxTallied}
 
 // finder is the state of a running request.
 type finder struct {
@@ -145,6 +147,8 @@ type finder struct {
 	unlike map[string]bool
 	// handled has the spans in the range that have logged exceptions in successful requests, newest first.
 	handled []*joinedSpan
+	// hasManyRecords is nil until it is known whether the tenant has more than scannedRecords.
+	hasManyRecords *bool
 	// tracesShare and examplesShare are what the range and the lookback period together have of Request.Cache.
 	tracesShare, examplesShare cacheShare
 }

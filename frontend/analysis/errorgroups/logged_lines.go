@@ -10,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/internal/engine/errorkind"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/dialect/errortext"
 	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -42,9 +41,8 @@ func (f *finder) quoteLoggedLines(parent context.Context) {
 	defer cancel()
 	ctx, done := memory.Step(ctx)
 	defer done()
-	within := storage.TimeRange{Start: uint64(max(f.Start.Add(-clockMargin).UnixNano(), 1)), End: uint64(f.End.Add(spanMargin).UnixNano())}
 	reader := spans.Reader{Source: f.q, Tenant: f.tenant.Logs(), MaxTraces: f.MaxTraces}
-	found, err := reader.First(ctx, spans.Selection{Query: errorLines, Within: within, Sample: spans.ByID(ids), SpansOfTrace: maxErrorLines, Page: len(ids)})
+	found, err := reader.First(ctx, spans.Selection{Query: errorLines, Within: record.AnyTime, Sample: spans.ByID(ids), SpansOfTrace: maxErrorLines, Page: len(ids)})
 	if err != nil {
 		return
 	}

@@ -25,9 +25,9 @@ import (
 // have not changed, and searches for the records and the spans of the others. A search decodes each batch that has one
 // of its traces, so a page of traces is chosen by where they are stored, and not by their time.
 const (
-	// clockMargin is how long before the range a record may be written, by a clock that is behind. spanMargin is
-	// how far beyond the range the records and the other spans of a request are looked for. The frontend lets such
-	// searches exceed limits.query.max_range by twice as much.
+	// A record is near the range if it was written at most clockMargin before it, or spanMargin after it. spanMargin is
+	// also how far beyond the range the other spans of a request are looked for. The frontend lets such searches exceed
+	// limits.query.max_range by twice as much.
 	clockMargin, spanMargin = time.Minute, 15 * time.Minute
 	// A page has up to maxPageRows spans or records, which is one batch. If memory is short it has fewer, down to
 	// minPageRows.
@@ -51,6 +51,8 @@ type stamped struct {
 	spans, records int
 	batch          uint64
 	key            cache.Key
+	// firstRecord and lastRecord are the times of its records.
+	firstRecord, lastRecord uint64
 }
 
 // basis is what an answer with stamps rests on. A search may reach another querier, which does not know of a deletion
@@ -96,19 +98,11 @@ func (j *joiner) read(ctx context.Context) error {
 
 // stampTraces returns the newest traces whose logged exceptions may count. more is set if a limit has left out others.
 func (j *joiner) stampTraces(ctx context.Context) (list []stamped, more bool, err error) {
-	var only []trace.ID
-	if j.Traces != nil {
-		only = j.Traces.IDs
-	}
-	records, err := j.stamps(ctx, j.tenant.Logs(), j.recordsWhere, j.widened(clockMargin, spanMargin), only)
+	records, err := j.stampRecords(ctx)
 	if err != nil || len(records.Stamps) == 0 {
 		return nil, false, err
 	}
-	ids := make([]trace.ID, len(records.Stamps))
-	for i := range ids {
-		ids[i] = records.Stamps[i].Trace
-	}
-	found, err := j.stamps(ctx, j.tenant, j.inRequests("true"), j.widened(spanMargin, spanMargin), spans.ByID(ids).IDs)
+	found, err := j.stamps(ctx, j.tenant, j.inRequests("true"), j.widened(spanMargin, spanMargin), tracesOf(records.Stamps))
 	if err != nil {
 		return nil, false, err
 	}
@@ -129,7 +123,7 @@ func (j *joiner) stampTraces(ctx context.Context) (list []stamped, more bool, er
 		n := min(s.Spans, j.joinedOfTrace)
 		allSpans += n
 		inputs := cache.With(cache.DigestOf([...]uint64{uint64(r.Spans), r.Sum, uint64(s.Spans), s.Sum}), r.Trace)
-		list = append(list, stamped{r.Trace, n, min(r.Spans, j.joinedOfTrace), s.Batch, cache.Key{Tenant: j.tenant, Query: query, Inputs: inputs}})
+		list = append(list, stamped{r.Trace, n, min(r.Spans, j.joinedOfTrace), s.Batch, cache.Key{Tenant: j.tenant, Query: query, Inputs: inputs}, r.First, r.Last})
 	}
 	return list, records.More, nil
 }
@@ -158,11 +152,7 @@ func (j *joiner) readStamped(ctx context.Context, list []stamped) error {
 		outer, rows := j.page(outer, pace.rows, func(s *stamped) int { return s.records + s.spans })
 		list = list[len(outer):]
 		j.unlikeStamps = false
-		ids := make([]trace.ID, len(outer))
-		for i := range outer {
-			ids[i] = outer[i].id
-		}
-		err := j.eachRecords(ctx, spans.ByID(ids), len(ids)+1, func(ctx context.Context, found *traceql.SearchAnswer) error {
+		err := j.eachRecords(ctx, outer, func(ctx context.Context, found *traceql.SearchAnswer) error {
 			return j.joinStamped(ctx, outer, recordsByTrace(found.Traces))
 		})
 		if err != nil {
@@ -231,11 +221,17 @@ func (j *joiner) page(list []stamped, most int, rowsOf func(*stamped) int) (_ []
 	return list[:n], rows
 }
 
-// eachRecords searches for the logged exceptions of a sample of traces.
-func (j *joiner) eachRecords(ctx context.Context, sample *traceql.TraceFilter, page int, visit spans.Visitor) error {
+// eachRecords searches for the logged exceptions of some traces.
+func (j *joiner) eachRecords(ctx context.Context, list []stamped, visit spans.Visitor) error {
+	ids := make([]trace.ID, len(list))
+	within := storage.TimeRange{Start: math.MaxUint64}
+	for i, s := range list {
+		ids[i] = s.id
+		within.Start, within.End = min(within.Start, s.firstRecord), max(within.End, s.lastRecord+1)
+	}
 	selection := spans.Selection{
 		Query:  fmt.Sprintf("{ %s } | select(%s)", j.recordsWhere, recordFields),
-		Within: j.widened(clockMargin, spanMargin), Sample: sample, SpansOfTrace: j.joinedOfTrace, Page: page,
+		Within: within, Sample: spans.ByID(ids), SpansOfTrace: j.joinedOfTrace, Page: len(ids) + 1,
 	}
 	return j.each(ctx, j.tenant.Logs(), &selection, visit)
 }

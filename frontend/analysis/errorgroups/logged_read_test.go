@@ -61,6 +61,9 @@ func (l *fixture) measure(change func(*finder)) (a *Answer, w work) {
 		answer, err := next.Run(ctx, c)
 		switch a := answer.(type) {
 		case *traceql.SearchAnswer:
+			if only := c.Request.(*traceql.SearchRequest).Only; only != nil && only.MaxSpans > 0 { // it asks whether the records are many
+				break
+			}
 			w.returned += len(a.Traces)
 			w.decoded += l.rowsInBatchesOf(c, a)
 		case *errorcount.StampAnswer:
@@ -365,7 +368,7 @@ func TestCachedTracesFollowWhatQueriesSee(t *testing.T) {
 func TestLoggedExceptionsOutOfTime(t *testing.T) {
 	l := newLab(t)
 	l.outage(4, 0, time.Minute, true)
-	const queries = 2 + 2*2*2 // the stamps, and for each of two pages the records and the spans, with a last search that is empty
+	const queries = 3 + 2*2*2 // the number of records, the stamps, and for each of two pages the records and the spans, with a last search that is empty
 	for late := range 2 * queries {
 		joined := cache.New(1<<20, nil)
 		n := 0
@@ -398,6 +401,31 @@ func TestLoggedExceptionsOutOfTime(t *testing.T) {
 		a = l.find(t.Context(), request)
 		if summary(a.Groups) != "E|no order <*>|Price.java 4" || len(a.Cut) > 0 {
 			t.Errorf("after query %d was late: %s, %q", late/2, summary(a.Groups), a.Cut)
+		}
+	}
+}
+
+// TestRecordsAtAnyTime has failed requests whose records lie far outside the range, in blocks and live.
+func TestRecordsAtAnyTime(t *testing.T) {
+	l := newLab(t)
+	for i, off := range []time.Duration{0, 2 * time.Hour, -5 * time.Hour, 13 * time.Hour, -30 * 24 * time.Hour, 3 * 24 * time.Hour} {
+		for _, at := range []time.Duration{time.Minute, -3 * time.Hour} { // the second is outside the range
+			s := l.span(0, at, "cart", "", "get")
+			fail(s, "")
+			r := logged(s, "E", "no order", "")
+			r.Time = l.start.Add(at + off)
+			l.log(i%2 == 0, r)
+		}
+	}
+	l.Push("a", true)
+	for name, change := range map[string]func(*finder){
+		"few records":     func(*finder) {},
+		"many records":    func(f *finder) { f.scannedRecords = 2 },
+		"many exceptions": func(f *finder) { f.joinedTraces = 8 },
+	} {
+		a := l.find(t.Context(), change)
+		if len(a.Groups) != 1 || a.Groups[0].Type != "E" || a.Groups[0].Count != 6 || a.Groups[0].State == New || len(a.Cut) > 0 {
+			t.Errorf("%s: %s, %q", name, summary(a.Groups), a.Cut)
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (f *finder) findLoggedException(ctx context.Context, found *Finding, query 
 	}
 	reader := spans.Reader{Source: f.source, Tenant: f.tenant.Logs(), OnRead: f.addCompleteness}
 	logged, err := reader.First(ctx, spans.Selection{Query: loggedExceptions, Sample: spans.ByID(ids), Page: len(ids), SpansOfTrace: maxJudgedCalls,
-		Within: storage.TimeRange{Start: during.from, End: during.to + traceMargin}})
+		Within: record.AnyTime})
 	if err != nil {
 		return err
 	}
@@ -114,6 +114,9 @@ func (f *finder) addException(ctx context.Context, found *Finding, withRecords b
 		tenants = append(tenants, f.tenant.Logs())
 	}
 	for _, of := range tenants {
+		if of.IsLogs() {
+			stacks.Within = record.AnyTime
+		}
 		read, err := spans.Reader{Source: f.source, Tenant: of, OnRead: f.addCompleteness}.First(ctx, stacks)
 		if err != nil {
 			return err

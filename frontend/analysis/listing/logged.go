@@ -4,24 +4,19 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// logMargin is how long before or after its trace a record may be written.
-const logMargin = uint64(time.Minute)
-
 var loggedQuery = fmt.Sprintf("{ %s } | select(span:parentID, event.%s)", record.Exceptions, semconv.ExceptionMessage)
 
-// AddLogged gives origins the message of a logged exception, because many applications record none in the span. r and
-// within are those of Outcomes.
-func AddLogged(ctx context.Context, r spans.Reader, outcomes map[trace.ID]*Outcome, within storage.TimeRange) error {
+// AddLogged gives origins the message of a logged exception, because many applications record none in the span. r is
+// that of Outcomes.
+func AddLogged(ctx context.Context, r spans.Reader, outcomes map[trace.ID]*Outcome) error {
 	var ids []trace.ID
 	for id, o := range outcomes {
 		if o.Origin != nil && len(o.Origin.unexplained) > 0 {
@@ -32,9 +27,7 @@ func AddLogged(ctx context.Context, r spans.Reader, outcomes map[trace.ID]*Outco
 		return nil
 	}
 	r.Tenant = r.Tenant.Logs()
-	within.Start -= min(within.Start, logMargin)
-	within.End = max(within.End, within.End+logMargin)
-	s := spans.Selection{Query: loggedQuery, Within: within, Sample: spans.ByID(ids), SpansOfTrace: spansOfTrace, Page: page}
+	s := spans.Selection{Query: loggedQuery, Within: record.AnyTime, Sample: spans.ByID(ids), SpansOfTrace: spansOfTrace, Page: page}
 	_, err := r.Each(ctx, &s, func(_ context.Context, found *traceql.SearchAnswer) error {
 		for i := range found.Traces {
 			t := &found.Traces[i]
