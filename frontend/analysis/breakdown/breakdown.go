@@ -102,6 +102,8 @@ type job struct {
 	tree         *tree
 	completeness storage.Completeness
 	cachedBytes  int64
+	// traceSpans is maxTraceSpans, or less if the requests of such a trace do not fit into memory.
+	traceSpans int
 }
 
 // Compute returns the merged call tree of the selected requests.
@@ -111,7 +113,7 @@ func Compute(ctx context.Context, s spans.Searcher, id tenant.ID, req Request) (
 	if req.MaxResults > 0 {
 		req.MaxTraces = min(req.MaxTraces, maxSearches*req.MaxResults)
 	}
-	j := &job{Request: req, tree: newTree(req.MaxPaths)}
+	j := &job{Request: req, tree: newTree(req.MaxPaths), traceSpans: maxTraceSpans}
 	j.reader = spans.Reader{Source: s, Tenant: id, MaxTraces: req.MaxResults, OnRead: func(c *storage.Completeness) {
 		j.completeness = storage.MergeCompleteness(&j.completeness, c)
 	}}

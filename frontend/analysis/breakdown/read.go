@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"math/bits"
 	"slices"
@@ -132,13 +133,17 @@ func (j *job) withinMaxRange(list []listedTrace, from uint64) (groups [][]listed
 }
 
 // readPage adds some traces, which are sorted by ID. It adds them in that order, so that the answer does not depend on
-// which of them were cached.
+// which of them were cached. It leaves out a trace that does not fit into memory by itself.
 func (j *job) readPage(ctx context.Context, side int, s *sample, page []listedTrace) error {
 	before := j.tree.bytes
 	step, done := memory.Step(ctx)
 	found, err := j.spansOf(step, page)
 	if err == nil && !j.WholeTraces {
 		err = j.identifyRequests(step, s, page, found)
+	}
+	if at := blamedFor(err, page); at >= 0 {
+		done()
+		return j.readApart(ctx, side, s, page, at)
 	}
 	var loaded spanTree
 	for i := 0; i < len(page) && err == nil; i++ {
@@ -150,6 +155,35 @@ func (j *job) readPage(ctx context.Context, side int, s *sample, page []listedTr
 	}
 	done()
 	return cmp.Or(err, ctx.Err(), memory.Of(ctx).Grown(j.tree.bytes-before))
+}
+
+// blamedFor returns the index of the largest trace of a page, if an error may be due to its size, and otherwise -1.
+func blamedFor(err error, page []listedTrace) int {
+	if !traceql.IsMemoryError(err) && !errors.As(err, new(*memory.FullError)) {
+		return -1
+	}
+	largest := slices.MaxFunc(page, func(a, b listedTrace) int { return cmp.Compare(a.spans, b.spans) })
+	if largest.spans < minTraceSpans {
+		return -1
+	}
+	return slices.IndexFunc(page, func(t listedTrace) bool { return t.id == largest.id })
+}
+
+// readApart reads a page that has not fit into memory in parts, one of which is the trace at an index.
+func (j *job) readApart(ctx context.Context, side int, s *sample, page []listedTrace, at int) error {
+	if len(page) == 1 {
+		j.tree.sides[side].tooLarge++
+		return nil
+	}
+	for _, part := range [][]listedTrace{page[:at], page[at : at+1], page[at+1:]} {
+		if len(part) == 0 {
+			continue
+		}
+		if err := j.readPage(ctx, side, s, part); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // spansOf returns the spans of each trace of a page, or none for a trace that is gone.
@@ -201,7 +235,7 @@ func (j *job) identifyRequests(ctx context.Context, s *sample, page []listedTrac
 	if len(ids) == 0 {
 		return nil
 	}
-	changed := spans.Selection{Query: s.Spans.String() + requestFields, Within: s.within(), Sample: spans.ByID(ids), Page: len(ids), SpansOfTrace: maxTraceSpans}
+	changed := spans.Selection{Query: s.Spans.String() + requestFields, Within: s.within(), Sample: spans.ByID(ids), Page: len(ids), SpansOfTrace: j.traceSpans}
 	return j.each(ctx, &changed, func(_ context.Context, selected *traceql.SearchAnswer) error {
 		for _, m := range selected.Traces {
 			if at, ok := slices.BinarySearchFunc(page, m.ID, compareIDs); ok {

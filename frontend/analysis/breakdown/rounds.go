@@ -58,7 +58,7 @@ func (j *job) readEnough(ctx context.Context, side int, s *sample, timeShare flo
 		s.margin = min(j.tree.margin((*moments).ofRowGroups)+s.unread, 1)
 	}
 	s.isReadInPart = len(drawn) < len(listed)
-	j.tree.sides[side].tooLarge = len(s.traces) - len(listed)
+	j.tree.sides[side].tooLarge += len(s.traces) - len(listed)
 	return nil
 }
 

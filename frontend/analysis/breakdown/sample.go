@@ -20,6 +20,8 @@ import (
 const (
 	// maxTraceSpans is the size of the largest trace that is read. A page must hold a whole trace.
 	maxTraceSpans = 100_000
+	// minTraceSpans is the size below which a trace is not left out for want of memory. Other queries have taken that.
+	minTraceSpans = 1000
 	// probeShare is the share of all traces that the first search looks at, to learn how many match.
 	probeShare = 1.0 / 64
 	// listedAtOnce is the maximum number of traces that one search lists.
@@ -167,7 +169,7 @@ func (j *job) fill(ctx context.Context, s *sample, share float64) error {
 	listing := spans.Selection{
 		Query:  fmt.Sprintf("(%[1]s) !>> (%[1]s)", of.Spans),
 		Within: of.within(),
-		Page:   min(2*j.MaxTraces, listedAtOnce), SpansOfTrace: maxTraceSpans,
+		Page:   min(2*j.MaxTraces, listedAtOnce), SpansOfTrace: j.traceSpans,
 	}
 	if j.WholeTraces {
 		listing.Query, listing.SpansOfTrace = of.Spans.String(), 1
@@ -193,7 +195,14 @@ func (j *job) fill(ctx context.Context, s *sample, share float64) error {
 		listing.Sample = spans.ByHash(share, s.among)
 		listing.Sample.Brief = true
 		s.maxHash, s.traces = listing.Sample.MaxHash, nil
-		if err := j.each(ctx, &listing, add); err != nil {
+		err := j.each(ctx, &listing, add)
+		if traceql.IsMemoryError(err) && listing.SpansOfTrace >= 2*minTraceSpans { // one trace has too many requests
+			j.traceSpans /= 2
+			listing.SpansOfTrace, listing.Page, listing.Within = j.traceSpans, min(2*j.MaxTraces, listedAtOnce), of.within()
+			isFull = false
+			continue
+		}
+		if err != nil {
 			return err
 		}
 		if isFull || s.maxHash == math.MaxUint64 {
@@ -211,7 +220,7 @@ func (j *job) addTo(s *sample, m *traceql.TraceMatch, version uint64) {
 	if t.hash > s.maxHash {
 		return
 	}
-	if m.Spans <= min(maxTraceSpans, j.MaxSpans) {
+	if m.Spans <= min(j.traceSpans, j.MaxSpans) {
 		t.spans = m.Spans
 		t.requests = requestsOf(m.Spansets)
 		if j.WholeTraces && len(t.requests) > 0 {

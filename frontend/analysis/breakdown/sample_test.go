@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/internal/cluster/querygrpc"
 	"github.com/clewtrace/clew/internal/cluster/querygrpc/querygrpctest"
+	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -241,6 +242,27 @@ func TestLargeTraces(t *testing.T) {
 	req.Selection = l.request(`{ } | count() > 100`).Selection
 	if s := l.compute(req).Selection; s.Sampled || s.Traces != 0 || s.TooLarge != 1 {
 		t.Errorf("%+v, want one trace that is too large", *s)
+	}
+}
+
+// TestTraceThatExceedsTheMemory gives the querier too little memory for the spans of one trace, and then also for its requests.
+func TestTraceThatExceedsTheMemory(t *testing.T) {
+	l := newLab(t)
+	for i := range 21 {
+		rows := []row{at("root", "", 0, 10), at("child", "root", 1, 2)}
+		for k := 0; i == 10 && k < 12_000; k++ {
+			rows = append(rows, at(fmt.Sprint("child#", k), "root", 1, 2))
+		}
+		l.trace(time.Duration(i)*time.Second, rows...)
+	}
+	l.Push("a", false)
+	cfg := querier.DefaultConfig()
+	cfg.MaxMemoryBytes = 1 << 20
+	l.searcher = l.NewQuerier(cfg, querier.Options{})
+	for _, query := range []string{`{ name = "root" }`, `{ name = "child" }`} {
+		if s := l.compute(l.request(query)).Selection; s.Sampled || s.Traces != 20 || s.Requests != 20 || s.TooLarge != 1 {
+			t.Errorf("%s: %+v, want 20 traces and one that is too large", query, *s)
+		}
 	}
 }
 
