@@ -71,6 +71,9 @@ func (r *rareValues) value(depth int) (v any, texts, literals []string) {
 			list, texts, literals = append(list, e), append(texts, t...), append(literals, l...)
 		}
 		v, texts = append(list, n), append(texts, fmt.Sprint(n), fmt.Sprintf("[%d]", n))
+		if r.rng.IntN(2) == 0 {
+			v = map[string]any{"inner": v}
+		}
 	}
 	for _, text := range texts {
 		literals = append(literals, strconv.Quote(text))

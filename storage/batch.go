@@ -256,7 +256,7 @@ type Value struct {
 	Num uint64
 	// Text holds a Text or Bytes value. It may point into shared memory.
 	Text string
-	// List is the elements of a List.
+	// List is the elements of a List, or the values of a Map.
 	List []Value
 }
 
@@ -272,5 +272,5 @@ const (
 	Double ValueType = 4
 	Bytes  ValueType = 5
 	List   ValueType = 6 // an OTLP array, or one element per event or link of a span
-	Map    ValueType = 7 // an OTLP key-value list, without its contents
+	Map    ValueType = 7 // an OTLP key-value list, without its keys
 )

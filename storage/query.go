@@ -11,8 +11,10 @@ package storage
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/internal/validtext"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -33,6 +35,13 @@ type Query struct {
 	// Newest, if not 0, is the number of matches that the caller needs for now. A source with more matches
 	// may return only that many, choosing those that start latest.
 	Newest int
+}
+
+// HasRepairedText reports whether a text of the query may stand for invalid UTF-8 (see package validtext). Source.Search
+// compares bytes, so it cannot answer such a query.
+func (q *Query) HasRepairedText() bool {
+	inTag := func(t Tag) bool { return validtext.MayBeRepaired(t.Value) }
+	return validtext.MayBeRepaired(q.Service) || validtext.MayBeRepaired(q.Operation) || slices.ContainsFunc(q.Tags, inTag)
 }
 
 // Tag is one condition of a Jaeger search. It holds if the span, its resource, its scope or one of its

@@ -6,21 +6,27 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/clewtrace/clew/internal/validtext"
 )
 
 // Sought is a value that a user typed, to be searched for under any key. Strings match case-insensitively.
-// A number matches if it formats to the same text, bytes match their hexadecimal digits, and a list
-// matches if one of its elements does.
+// A number matches if it formats to the same text, bytes match their hexadecimal digits, and a list or
+// a map matches if one of its values does, at any depth.
 type Sought struct {
 	text            string
 	bytes           string // empty if the text is not hexadecimal
 	integer         int64
 	double          float64
 	isInt, isDouble bool
+	repaired        bool // text may stand for invalid UTF-8, and is collapsed
 }
 
 // NewSought parses text as every type that it can represent.
 func NewSought(text string) *Sought {
+	if validtext.MayBeRepaired(text) {
+		return &Sought{text: validtext.Collapse(text), repaired: true}
+	}
 	s := &Sought{text: text}
 	if b, err := hex.DecodeString(text); err == nil {
 		s.bytes = string(b)
@@ -34,7 +40,7 @@ func NewSought(text string) *Sought {
 	return s
 }
 
-// In returns v if it matches, or its first matching element, or nil.
+// In returns v if it matches, or the first value in it that does, or nil.
 func (s *Sought) In(v *Value) *Value {
 	fits := false
 	switch v.Type {
@@ -46,7 +52,7 @@ func (s *Sought) In(v *Value) *Value {
 		fits = s.isDouble && math.Float64frombits(v.Num) == s.double
 	case Bytes:
 		fits = s.bytes != "" && v.Text == s.bytes
-	case List:
+	case List, Map:
 		for i := range v.List {
 			if e := s.In(&v.List[i]); e != nil {
 				return e
@@ -62,12 +68,15 @@ func (s *Sought) In(v *Value) *Value {
 // IsText reports whether a string matches. It compares lengths first, which rejects most strings quickly.
 // The few letters whose cases differ in byte length therefore match only in the same case.
 func (s *Sought) IsText(text string) bool {
+	if s.repaired {
+		text = validtext.Collapse(text)
+	}
 	return len(text) == len(s.text) && strings.EqualFold(text, s.text)
 }
 
 // MayBe reports whether a value of type t can match.
 func (s *Sought) MayBe(t ValueType) bool {
-	return t == Text || t == List || t == Int && s.isInt || t == Double && s.isDouble || t == Bytes && s.bytes != ""
+	return t == Text || t == List || t == Map || t == Int && s.isInt || t == Double && s.isDouble || t == Bytes && s.bytes != ""
 }
 
 // MayBeSpanID reports whether a span ID can match.

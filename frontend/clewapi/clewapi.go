@@ -82,7 +82,7 @@ func (a *api) handler(more []Route) http.Handler {
 
 func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
 	r = r.WithContext(records.Without(r.Context())) // the few routes that need log records ask for them
-	value, err := route.Answer(r, frontend.TenantOf(r))
+	value, err := route.Answer(a.withStoredNames(r), frontend.TenantOf(r))
 	var body []byte
 	code := http.StatusOK
 	if err == nil {

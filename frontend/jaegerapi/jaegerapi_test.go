@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -71,6 +72,17 @@ func TestGolden(t *testing.T) {
 			}
 			ft.Golden(t, name, fmt.Appendf(nil, `{"status":%d,"body":%s}`, w.Code, w.Body.Bytes()))
 		})
+	}
+}
+
+// The trace has an attribute that is not valid UTF-8.
+func TestAnswersAreValidUTF8(t *testing.T) {
+	h := defaultHandler(&ft.Querier{Stored: ft.Traces()})
+	const id = "0af7651916cd43dd8448eb211c80319c"
+	for _, target := range []string{"/api/traces/" + id, "/api/v3/traces/" + id, "/api/v3/traces?" + v3Range} {
+		if body := ft.Get(h, target).Body.String(); !utf8.ValidString(body) || !strings.Contains(body, "\uFFFD ") {
+			t.Errorf("%s: %+q", target, body)
+		}
 	}
 }
 

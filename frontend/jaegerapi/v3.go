@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
+	"github.com/clewtrace/clew/internal/validtext"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -207,5 +208,5 @@ func resourceSpansJSON(t *trace.Trace) []byte {
 	if err != nil || !ok { // cannot happen: it writes to memory, and a trace has spans
 		panic(fmt.Errorf("OTLP JSON begins with %.40q: %w", b, err))
 	}
-	return bytes.TrimSuffix(list, []byte("]}"))
+	return validtext.JSON(bytes.TrimSuffix(list, []byte("]}")))
 }

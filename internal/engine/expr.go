@@ -5,6 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/engine/datum"
 	"github.com/clewtrace/clew/internal/engine/pattern"
+	"github.com/clewtrace/clew/internal/validtext"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -225,8 +226,21 @@ func compileBinary(e *traceql.Binary, s *scope) (expr, error) {
 		if isNil(l) && !isNil(r) {
 			return &existsExpr{r, e.Op == traceql.OpNotEqual}, nil
 		}
+		if isRepaired(l) {
+			l, r = r, l
+		}
+		if isRepaired(r) {
+			match, err := pattern.Compile(validtext.Pattern(r.(*constantExpr).v.S))
+			return &patternExpr{l, match, e.Op == traceql.OpNotEqual}, err
+		}
 	}
 	return &comparisonExpr{e.Op, l, r}, nil
+}
+
+// isRepaired reports whether an expression is a string that may stand for invalid UTF-8.
+func isRepaired(e expr) bool {
+	c, ok := e.(*constantExpr)
+	return ok && c.v.Type == traceql.String && validtext.MayBeRepaired(c.v.S)
 }
 
 func isNil(e expr) bool {

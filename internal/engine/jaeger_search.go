@@ -6,6 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/engine/datum"
 	"github.com/clewtrace/clew/internal/engine/scan"
+	"github.com/clewtrace/clew/internal/validtext"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
@@ -64,7 +65,7 @@ func tagConditions(t storage.Tag) []*byValue {
 	var ways []*byValue
 	for _, place := range []storage.FieldOf{storage.OfResource, storage.OfScope, storage.OfSpan} {
 		c := fieldFits(storage.Field{Of: place, Key: t.Key}, fits, truth)
-		c.text, c.equal = func(s string) bool { return s == t.Value }, &t.Value
+		c.wantText(t.Value)
 		ways = append(ways, c)
 	}
 	ways = append(ways, fieldFits(storage.Field{Of: storage.OfEvent, Key: t.Key}, func(v *storage.Value) traceql.Value {
@@ -98,9 +99,16 @@ func tagConditions(t storage.Tag) []*byValue {
 
 // textIs returns the condition that a field equals a string.
 func textIs(of storage.FieldOf, want string) *byValue {
-	c := fieldFits(storage.Field{Of: of}, datum.FromAttribute, func(v *traceql.Value) bool { return v.Type == traceql.String && v.S == want })
-	c.text, c.equal = func(s string) bool { return s == want }, &want
+	c := fieldFits(storage.Field{Of: of}, datum.FromAttribute, func(v *traceql.Value) bool { return v.Type == traceql.String && validtext.Matches(want, v.S) })
+	c.wantText(want)
 	return c
+}
+
+// wantText sets the fast paths of a condition that holds for one string, unless that may stand for others.
+func (c *byValue) wantText(want string) {
+	if !validtext.MayBeRepaired(want) {
+		c.text, c.equal = func(s string) bool { return s == want }, &want
+	}
 }
 
 // fieldFits returns the condition that a field's converted value satisfies fits.

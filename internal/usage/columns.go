@@ -58,8 +58,8 @@ func columnSizes(x *block.Index, header *block.IndexHeader, e *manifest.Entry) (
 		switch section.ID {
 		case block.SectionTables:
 			s.shared[resourceScope] = float64(section.Length)
-		case block.SectionValues:
-			s.filter = float64(section.Length)
+		case block.SectionValues, block.SectionMapValues:
+			s.filter += float64(section.Length)
 		}
 	}
 	return s, nil

@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/engine/tags"
+	"github.com/clewtrace/clew/internal/validtext"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
@@ -196,7 +197,7 @@ func (f *operationFilter) parse(e traceql.FieldExpr) bool {
 	field, isField := b.L.(*traceql.Field)
 	v, isLiteral := b.R.(*traceql.Literal)
 	switch {
-	case !isField || !isLiteral || v.Value.Type != traceql.String:
+	case !isField || !isLiteral || v.Value.Type != traceql.String || validtext.MayBeRepaired(v.Value.S):
 		return false
 	case *field == serviceField && f.service == nil && v.Value.S != trace.UnknownService:
 		f.service = &v.Value.S

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/engine/scan"
+	"github.com/clewtrace/clew/internal/validtext"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
@@ -63,7 +64,9 @@ type Listing struct {
 	Names bool
 }
 
-func (l Listing) wants(service string) bool { return l.Service == nil || *l.Service == service }
+func (l Listing) wants(service string) bool {
+	return l.Service == nil || validtext.Matches(*l.Service, service)
+}
 
 func (l Listing) filter(add AddOperation) AddOperation {
 	return func(service, name string, kind uint8) {
@@ -97,13 +100,17 @@ func (v View) OperationsWithin(ctx context.Context, t storage.TimeRange, l Listi
 }
 
 // RecentOperations lists the operations of all live spans, and of the spans in blocks that started
-// at most lookback before the newest span. The result does not depend on how blocks were cut.
+// at most lookback before the newest span, or at any time if lookback is 0. The result does not depend on how blocks
+// were cut.
 func (s *Set) RecentOperations(ctx context.Context, lookback time.Duration, l Listing, add AddOperation) error {
 	newest := s.NewestLive()
 	for _, e := range s.Entries() {
 		newest = max(newest, e.Normal.MaxStart)
 	}
 	since, live := newest-min(newest, uint64(lookback)), len(s.Sources)
+	if lookback == 0 {
+		since = 0
+	}
 	s.AddBlocks(func(e *manifest.Entry, _ *manifest.Part, outOfWindow bool) bool { // the first part lists those of both
 		return outOfWindow == (e.Normal.Traces == 0) && (outOfWindow || e.Normal.MaxStart >= since)
 	})
@@ -158,6 +165,9 @@ func (v View) operationsSince(ctx context.Context, since uint64, l Listing, add 
 		if !isBlock {
 			return src.Operations(ctx, l.filter(add))
 		}
+		if since == 0 && !l.Names {
+			return v.servicesOfBlock(ctx, b.Block(), l.filter(add))
+		}
 		if ok, err := l.fromIndex(ctx, b.Block(), since, add); ok || err != nil {
 			return err
 		}
@@ -194,6 +204,36 @@ func (v View) operationsSince(ctx context.Context, since uint64, l Listing, add 
 	}
 	for op, start := range last {
 		report(op, start)
+	}
+	return nil
+}
+
+var cachedServices = cache.Kind[[]string]{Name: "service_names", Size: func(names []string) (bytes int64) {
+	for _, name := range names {
+		bytes += int64(32 + len(name))
+	}
+	return bytes
+}}
+
+// servicesOfBlock lists the services of a block. Most pages ask for those of all blocks, and they are far fewer than the
+// operations.
+func (v View) servicesOfBlock(ctx context.Context, b *block.Block, add AddOperation) error {
+	part, _ := v.source().BlockKey()
+	key := cache.Key{Tenant: v.set.Tenant, Inputs: cache.DigestOf(part.Block)}
+	names, ok := cachedServices.Get(v.set.Cache, key)
+	if !ok {
+		_, err := Listing{}.fromIndex(ctx, b, 0, func(service, _ string, _ uint8) {
+			if len(names) == 0 || names[len(names)-1] != service { // the index is sorted by service
+				names = append(names, service)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		cachedServices.Put(v.set.Cache, key, names)
+	}
+	for _, name := range names {
+		add(name, "", 0)
 	}
 	return nil
 }

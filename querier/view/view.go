@@ -84,7 +84,7 @@ func (v View) Search(ctx context.Context, q storage.Query) ([]storage.Match, err
 // CanSearch reports whether sources can evaluate a query themselves. They cannot if it tests
 // attributes that may be redacted.
 func (s *Set) CanSearch(q *storage.Query) bool {
-	return (s.reader == nil || len(q.Tags) == 0) && !s.redactions.testedBy(q)
+	return (s.reader == nil || len(q.Tags) == 0) && !s.redactions.testedBy(q) && !q.HasRepairedText()
 }
 
 // PartDigest identifies a part together with what was deleted from it. The

@@ -231,9 +231,10 @@ type (
 
 // The sections of an index that are read by themselves.
 const (
-	SectionTables = index.SectionTables
-	SectionLinked = index.SectionLinked
-	SectionValues = index.SectionValues
+	SectionTables    = index.SectionTables
+	SectionLinked    = index.SectionLinked
+	SectionValues    = index.SectionValues
+	SectionMapValues = index.SectionMapValues
 )
 
 // ParseIndexHeader reads the header from the front of an index object.

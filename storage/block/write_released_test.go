@@ -3,6 +3,7 @@ package block
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"testing"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 )
 
 // TestWriteAsReleased writes the requests of the golden block of 0.6.0 again and compares every byte, so that
-// 0.6.0 can use whatever is written during an upgrade.
+// 0.6.0 can use whatever is written during an upgrade. The index has one more section, which 0.6.0 skips.
 func TestWriteAsReleased(t *testing.T) {
 	kept := blocktest.ReadFolder(t, "testdata/v7")
 	m, err := meta.Parse(kept[object.Meta])
@@ -43,9 +44,19 @@ func TestWriteAsReleased(t *testing.T) {
 	objects, _ := formattest.WriteSet(t, s, write.Options{ID: m.Block, Tenant: "tenant", ClusterID: "cluster", Level: 1, Rules: formattest.TestRules(t), Removed: removed,
 		Created: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Lineage: written.Lineage, Coverage: written.Coverage, Quarantined: written.Coverage,
 		Promotion: write.Promotion{MaxColumns: 6, MinShare: 0.03, OperationShare: 2, ConventionShare: 2}, RowGroupRows: 40, PageRows: 11, ShardTraces: 6})
+	objects[object.Index] = blocktest.WithoutMapValues(t, objects[object.Index])
 	for name, want := range kept {
-		if name != keptRequests && name != keptAnswers && !bytes.Equal(objects[name], want) {
+		if name != keptRequests && name != keptAnswers && name != object.Meta && !bytes.Equal(objects[name], want) {
 			t.Errorf("%s has %d bytes, want %d, or they differ", name, len(objects[name]), len(want))
 		}
+	}
+	written, err = meta.Parse(objects[object.Meta])
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := slices.IndexFunc(m.Objects, func(o object.Info) bool { return o.Name == object.Index })
+	written.Objects[at] = m.Objects[at]
+	if got, err := written.Encode(); err != nil || !bytes.Equal(got, kept[object.Meta]) {
+		t.Errorf("%s is %s: %v", object.Meta, got, err)
 	}
 }

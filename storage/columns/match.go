@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/internal/validtext"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -21,6 +22,7 @@ type TagMatcher struct {
 	doubleVal           float64
 	isDouble            bool
 	verbatim            bool  // any matching list contains the bytes of Text
+	repaired            bool  // Text may stand for invalid UTF-8. Only Fits heeds that; see storage.Query.HasRepairedText
 	Kind                int32 // span.kind=…: the kind that matches; -1 = none
 	Status              int32 // error=…, otel.status_code=…: the code; -1 = none
 	StatusNot           bool  // the status code must differ (error=false)
@@ -32,7 +34,7 @@ var kindNames = map[string]int32{"unspecified": 0, "internal": 1, "server": 2, "
 
 // CompileTag prepares t.
 func CompileTag(t storage.Tag) *TagMatcher {
-	m := &TagMatcher{Key: t.Key, Text: t.Value, Kind: -1, Status: -1}
+	m := &TagMatcher{Key: t.Key, Text: t.Value, Kind: -1, Status: -1, repaired: validtext.MayBeRepaired(t.Value)}
 	switch t.Value {
 	case "true", "false":
 		m.boolVal, m.isBool = t.Value == "true", true
@@ -109,7 +111,7 @@ func (m *TagMatcher) Value(typ ValueType, bits uint64, val []byte) bool {
 func (m *TagMatcher) Fits(v *storage.Value) bool {
 	switch v.Type {
 	case storage.Text:
-		return v.Text == m.Text
+		return v.Text == m.Text || m.repaired && validtext.Matches(m.Text, v.Text)
 	case storage.Bool:
 		return m.Value(Bool, v.Num, nil)
 	case storage.Int:

@@ -9,7 +9,7 @@ import (
 )
 
 // ListText formats a list as JSON, as clients see it. ok is false if the list contains a map, whose
-// contents storage.Value lacks, or a number that JSON cannot represent.
+// keys storage.Value lacks, or a number that JSON cannot represent.
 func ListText(v *storage.Value) (text string, ok bool) {
 	plain, ok := plainOf(v)
 	if !ok {

@@ -64,7 +64,7 @@ func anyValue(b []byte, depth int) (v storage.Value) {
 		case 5:
 			v = storage.Value{Type: storage.List, List: elements(f.Data, depth+1)}
 		case 6:
-			v = storage.Value{Type: storage.Map}
+			v = storage.Value{Type: storage.Map, List: mapValues(f.Data, depth+1)}
 		case 7:
 			v = storage.Value{Type: storage.Bytes, Text: aliasOf(f.Data)}
 		}
@@ -82,6 +82,21 @@ func elements(b []byte, depth int) (list []storage.Value) {
 		}
 		if f.Num == 1 && f.Wire == 2 {
 			list = append(list, anyValue(f.Data, depth))
+		}
+		i = n
+	}
+	return list
+}
+
+// mapValues reads the values of a KeyValueList.
+func mapValues(b []byte, depth int) (list []storage.Value) {
+	for i := 0; i < len(b); {
+		f, n := trace.NextField(b, i)
+		if n < 0 {
+			return list
+		}
+		if f.Num == 1 && f.Wire == 2 {
+			list = append(list, anyValue(last(f.Data, 2).Data, depth))
 		}
 		i = n
 	}

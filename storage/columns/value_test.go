@@ -35,7 +35,7 @@ func TestAnyValue(t *testing.T) {
 		"int":            {[]byte{3 << 3, 7}, storage.Int, 7, 0},
 		"double":         {double, storage.Double, math.Float64bits(1.5), 0},
 		"bytes":          {message(7, []byte{1}), storage.Bytes, 0, 0},
-		"map":            {message(6, message(1, message(1, []byte("k")))), storage.Map, 0, 0},
+		"map":            {message(6, message(1, message(1, []byte("k")))), storage.Map, 0, 1},
 		"list":           {message(5, message(1, double), message(1)), storage.List, 0, 2},
 		"the last one":   {append(message(1, []byte("a")), 3<<3, 7), storage.Int, 7, 0},
 		"a later member": {message(9, []byte("a")), storage.None, 0, 0},

@@ -24,110 +24,134 @@ const (
 	maxBytes         = 128 << 20
 )
 
-// Builder builds the value filter of a block. Add the values of each row group and call EndGroup. The
+// Builder builds the value filters of a block. Add the values of each row group and call EndGroup. The
 // result depends only on the set of values in each row group, not on their order.
 type Builder struct {
-	hasher   Hasher
-	pending  []Hash // not yet in values
-	values   hashSet
-	spanIDs  []Hash // they rarely repeat, so they bypass values
-	groups   int    // in the open segment
-	segments []segment
-	bytes    int // of segments
+	hasher Hasher
+	// inMaps has the values inside maps, and plain all others. Only Sought looks into maps, and the blocks of releases
+	// up to 0.6.0 have only the plain filter. Both have the same segments.
+	plain, inMaps filter
+	hasMaps       bool // inMaps has got a value
+	groups        int  // in the open segment
 
 	endAt, maxValues, maxBytes int // the constants above; tests lower them
 }
 
+// filter is a filter that is being built.
+type filter struct {
+	pending  []Hash // not yet in values
+	values   hashSet
+	spanIDs  []Hash // they rarely repeat, so they bypass values
+	segments []segment
+	bytes    int // of segments
+}
+
+// maxPending is the number of hashes that are inserted together.
+const maxPending = 1024
+
 // NewBuilder returns an empty Builder.
 func NewBuilder() *Builder {
-	return &Builder{pending: make([]Hash, 0, 1024), endAt: segmentValues, maxValues: maxSegmentValues, maxBytes: maxBytes}
+	return &Builder{plain: filter{pending: make([]Hash, 0, maxPending)}, endAt: segmentValues, maxValues: maxSegmentValues, maxBytes: maxBytes}
 }
 
 // AddSpanID adds the ID of a span.
 func (b *Builder) AddSpanID(id *trace.SpanID) {
-	b.spanIDs = append(grow.Doubling(b.spanIDs, 1), b.hasher.spanID(id))
+	b.plain.spanIDs = append(grow.Doubling(b.plain.spanIDs, 1), b.hasher.spanID(id))
 }
 
 // Add adds a value in its stored form; see columns.ValueOf.
 func (b *Builder) Add(typ columns.ValueType, bits uint64, val []byte) {
 	switch typ {
 	case columns.String:
-		b.add(b.hasher.Text(unsafe.String(unsafe.SliceData(val), len(val))))
+		b.add(&b.plain, b.hasher.Text(unsafe.String(unsafe.SliceData(val), len(val))))
 	case columns.Bytes:
-		b.add(b.hasher.Bytes(val))
+		b.add(&b.plain, b.hasher.Bytes(val))
 	case columns.Int:
-		b.add(HashNumber(float64(int64(bits))))
+		b.add(&b.plain, HashNumber(float64(int64(bits))))
 	case columns.Double, columns.Any:
 		v := columns.ValueOf(typ, bits, val)
-		b.addValue(&v)
+		b.addValue(&b.plain, &v)
 	}
 }
 
-func (b *Builder) addValue(v *storage.Value) {
+func (b *Builder) addValue(to *filter, v *storage.Value) {
 	switch v.Type {
 	case storage.Text:
-		b.add(b.hasher.Text(v.Text))
+		b.add(to, b.hasher.Text(v.Text))
 	case storage.Bytes:
-		b.add(b.hasher.Bytes([]byte(v.Text)))
+		b.add(to, b.hasher.Bytes([]byte(v.Text)))
 	case storage.Int:
-		b.add(HashNumber(float64(int64(v.Num))))
+		b.add(to, HashNumber(float64(int64(v.Num))))
 	case storage.Double:
-		b.add(HashNumber(math.Float64frombits(v.Num)))
-	case storage.List:
-		for i := range v.List {
-			b.addValue(&v.List[i])
-		}
+		b.add(to, HashNumber(math.Float64frombits(v.Num)))
+	case storage.Map:
+		to = &b.inMaps
+	}
+	for i := range v.List {
+		b.addValue(to, &v.List[i])
 	}
 }
 
-func (b *Builder) add(h Hash) {
-	if b.pending = append(b.pending, h); len(b.pending) == cap(b.pending) {
-		b.flush()
+func (b *Builder) add(to *filter, h Hash) {
+	if to.pending = append(to.pending, h); len(to.pending) == maxPending {
+		to.flush(b.maxValues)
 	}
 }
 
 // flush inserts the pending hashes in one loop, so that the CPU can overlap its cache misses.
-func (b *Builder) flush() {
-	b.values.addAll(b.pending, b.maxValues)
-	b.pending = b.pending[:0]
+func (f *filter) flush(maxValues int) {
+	f.values.addAll(f.pending, maxValues)
+	f.pending = f.pending[:0]
 }
 
 // EndGroup ends a row group. It reports whether that also ended a segment. Until then, adding a value
 // again has no effect.
 func (b *Builder) EndGroup() (segmentEnded bool) {
-	b.flush()
-	if b.groups++; b.count() < b.endAt {
+	b.plain.flush(b.maxValues)
+	if b.groups++; b.plain.count() < b.endAt {
 		return false
 	}
 	b.endSegment()
 	return true
 }
 
-func (b *Builder) count() int { return b.values.n + len(b.spanIDs) }
+func (f *filter) count() int { return f.values.n + len(f.spanIDs) }
 
 func (b *Builder) endSegment() {
-	s := segment{groups: b.groups, width: max(1, (b.count()*bitsPerValue+8*stripes-1)/(8*stripes))}
-	if b.values.n > b.maxValues || b.bytes+s.width*stripes > b.maxBytes {
+	b.inMaps.flush(b.maxValues)
+	b.hasMaps = b.hasMaps || b.inMaps.count() > 0
+	b.endSegmentOf(&b.plain)
+	b.endSegmentOf(&b.inMaps)
+	b.groups = 0
+}
+
+func (b *Builder) endSegmentOf(f *filter) {
+	s := segment{groups: b.groups, width: max(1, (f.count()*bitsPerValue+8*stripes-1)/(8*stripes))}
+	if f.values.n > b.maxValues || f.bytes+s.width*stripes > b.maxBytes {
 		s.width = 0
 	} else {
 		s.bits = make([]byte, s.width*stripes)
-		for _, list := range [][]Hash{b.values.drain(), b.spanIDs} {
+		for _, list := range [][]Hash{f.values.drain(), f.spanIDs} {
 			for _, h := range list {
 				setBits(s.bits[stripeOf(h)*s.width:][:s.width], h)
 			}
 		}
 	}
-	b.segments, b.bytes, b.groups = append(b.segments, s), b.bytes+len(s.bits), 0
-	b.values.reset()
-	b.spanIDs = b.spanIDs[:0]
+	f.segments, f.bytes = append(f.segments, s), f.bytes+len(s.bits)
+	f.values.reset()
+	f.spanIDs = f.spanIDs[:0]
 }
 
-// Finish returns the section of the index. The Builder must not be used afterwards.
-func (b *Builder) Finish() []byte {
+// Finish returns the two sections of the index. inMaps is empty if no map has a value. The Builder must not be used
+// afterwards.
+func (b *Builder) Finish() (plain, inMaps []byte) {
 	if b.groups > 0 {
 		b.endSegment()
 	}
-	segments := b.segments
+	segments, ofMaps, hasMaps := b.plain.segments, b.inMaps.segments, b.hasMaps
 	*b = Builder{}
-	return encode(segments)
+	if hasMaps {
+		inMaps = encode(ofMaps)
+	}
+	return encode(segments), inMaps
 }

@@ -47,7 +47,8 @@ func build(b *Builder, sizes ...int) []byte {
 		}
 		b.EndGroup()
 	}
-	return b.Finish()
+	section, _ := b.Finish()
+	return section
 }
 
 func TestSectionsOfEverySize(t *testing.T) {
@@ -71,7 +72,7 @@ func TestSectionsOfEverySize(t *testing.T) {
 			}
 		}
 	}
-	if empty := NewBuilder().Finish(); Check(empty) != nil || lookUp(t, empty, Text("a")).Lacks(0) {
+	if empty, _ := NewBuilder().Finish(); Check(empty) != nil || lookUp(t, empty, Text("a")).Lacks(0) {
 		t.Error("the filter of a block without row groups is invalid")
 	}
 }
@@ -138,8 +139,8 @@ func TestMemoryIsBounded(t *testing.T) {
 	for n := range 100_000 {
 		b.Add(columns.Int, uint64(n), nil)
 	}
-	if len(b.values.slots) > 4*b.maxValues {
-		t.Errorf("the set has %d slots for at most %d values", len(b.values.slots), b.maxValues)
+	if len(b.plain.values.slots) > 4*b.maxValues {
+		t.Errorf("the set has %d slots for at most %d values", len(b.plain.values.slots), b.maxValues)
 	}
 	section := build(b, 0, 10, 10, 10)
 	if left := slices.DeleteFunc([]int{0, 1, 2, 3}, lookUp(t, section, Text("absent")).Lacks); !slices.Equal(left, []int{0, 3}) {

@@ -136,6 +136,11 @@ func (l Layout) Parse(k int, data []byte) (*Piece, error) {
 // Bytes returns the memory that the piece needs in addition to the data that it aliases.
 func (p *Piece) Bytes() int64 { return 32 + 40*int64(len(p.segments)) }
 
+func (p *Piece) mayHave(segment int, h Hash) bool {
+	s := &p.segments[segment]
+	return s.width == 0 || hasBits(s.bits[stripeOf(h)%p.stripes*s.width:][:s.width], h)
+}
+
 // Check verifies every piece of a section.
 func Check(section []byte) error {
 	l := LayoutOf(uint64(len(section)))
@@ -156,19 +161,24 @@ type Groups struct {
 	lacking []bool // by segment
 }
 
-// Match evaluates w for each segment. pieceOf returns the piece for each of w.Hashes.
-func (w *Wanted) Match(pieceOf func(Hash) *Piece) (*Groups, error) {
-	segments := pieceOf(w.hashes[0]).segments
-	for _, h := range w.hashes {
-		if !slices.EqualFunc(segments, pieceOf(h).segments, func(a, b segment) bool { return a.groups == b.groups && a.width == b.width }) {
-			return nil, ErrDamaged
+// Filter returns the piece of a filter that answers for a value.
+type Filter func(Hash) *Piece
+
+// Match evaluates w for each segment of a block. A value counts if one of the filters has it. They must have the pieces
+// for all of w.Hashes.
+func (w *Wanted) Match(filters ...Filter) (*Groups, error) {
+	segments := filters[0](w.hashes[0]).segments
+	for _, pieceOf := range filters {
+		for _, h := range w.hashes {
+			if !slices.EqualFunc(segments, pieceOf(h).segments, func(a, b segment) bool { return a.groups == b.groups }) {
+				return nil, ErrDamaged
+			}
 		}
 	}
 	g, end := new(Groups), 0
 	for i, s := range segments {
-		may := s.width == 0 || w.holds(func(h Hash) bool {
-			p := pieceOf(h)
-			return hasBits(p.segments[i].bits[stripeOf(h)%p.stripes*s.width:][:s.width], h)
+		may := w.holds(func(h Hash) bool {
+			return slices.ContainsFunc(filters, func(pieceOf Filter) bool { return pieceOf(h).mayHave(i, h) })
 		})
 		end += s.groups
 		g.ends, g.lacking = append(g.ends, end), append(g.lacking, !may)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/internal/validtext"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
 )
@@ -16,6 +17,7 @@ type Wanted struct {
 	hashes []Hash    // all that the expression names, sorted and distinct
 	parts  []*Wanted // nil for a single value
 	any    bool      // one of parts is enough
+	inMaps bool      // a value inside a map may count
 }
 
 // MaxValues is the most values that a Wanted names. Each can cost one read per block, and with more
@@ -26,7 +28,8 @@ func one(h Hash) *Wanted { return &Wanted{hashes: []Hash{h}} }
 
 // Text requires a string, or an ID that is written as this string.
 func Text(s string) *Wanted {
-	if s == "" { // some queries treat a missing value as empty
+	// Some queries treat a missing value as empty. One U+FFFD may stand for several bytes.
+	if s == "" || validtext.MayBeRepaired(s) {
 		return nil
 	}
 	return one(new(Hasher).Text(s))
@@ -48,7 +51,11 @@ func Sought(s string) *Wanted {
 	if !foldsAlike(s) {
 		return nil
 	}
-	return typed(s)
+	w := typed(s)
+	if w != nil {
+		w.inMaps = true
+	}
+	return w
 }
 
 // Tag requires what a tag of a Jaeger search matches.
@@ -110,6 +117,7 @@ func (w *Wanted) add(part *Wanted) (added bool) {
 		return false
 	}
 	w.hashes, w.parts = hashes, append(w.parts, part)
+	w.inMaps = w.inMaps || part.inMaps
 	return true
 }
 
@@ -117,8 +125,10 @@ func (w *Wanted) simplified() *Wanted {
 	switch {
 	case len(w.parts) == 0:
 		return nil
-	case len(w.parts) == 1 || len(w.hashes) == 1:
+	case len(w.parts) == 1:
 		return w.parts[0]
+	case len(w.hashes) == 1:
+		return &Wanted{hashes: w.hashes, inMaps: w.inMaps}
 	}
 	return w
 }
@@ -126,9 +136,12 @@ func (w *Wanted) simplified() *Wanted {
 // Hashes returns the values that w names, sorted. The caller must not modify them.
 func (w *Wanted) Hashes() []Hash { return w.hashes }
 
+// InMaps reports whether Match also needs the filter of the values inside maps.
+func (w *Wanted) InMaps() bool { return w.inMaps }
+
 // Equal reports whether two expressions are the same.
 func (w *Wanted) Equal(o *Wanted) bool {
-	return w == o || w.any == o.any && slices.Equal(w.hashes, o.hashes) && slices.EqualFunc(w.parts, o.parts, (*Wanted).Equal)
+	return w == o || w.any == o.any && w.inMaps == o.inMaps && slices.Equal(w.hashes, o.hashes) && slices.EqualFunc(w.parts, o.parts, (*Wanted).Equal)
 }
 
 // holds evaluates w for a set of spans whose values are given by has.

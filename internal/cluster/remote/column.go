@@ -17,8 +17,8 @@ const idSize = len(trace.SpanID{})
 func isID(f storage.Field) bool { return f.Of == storage.OfSpanID || f.Of == storage.OfParentID }
 
 // fromColumn encodes the rows [from, rows) of a column. If the values are large, it encodes only the first
-// of those rows. If only is not nil, it maps these row numbers to rows of c.
-func fromColumn(f storage.Field, c storage.Column, only []int32, from, rows int) *remotepb.Column {
+// of those rows. If only is not nil, it maps these row numbers to rows of c. mapValues is that of the request.
+func fromColumn(f storage.Field, c storage.Column, only []int32, from, rows int, mapValues bool) *remotepb.Column {
 	out := &remotepb.Column{Rows: uint32(rows - from)}
 	if ints := c.Ints(); ints != nil {
 		out.Form = &remotepb.Column_Ints{Ints: put64(picked(ints, only)[from:])}
@@ -54,7 +54,7 @@ func fromColumn(f storage.Field, c storage.Column, only []int32, from, rows int)
 				break
 			}
 			v := c.Value(int(n))
-			values = appendValue(values, &v)
+			values = appendValue(values, &v, mapValues)
 			distinct++
 			places[n] = distinct
 		}

@@ -30,7 +30,7 @@ func TestKeptColumns(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if lines[fmt.Sprintf("%d %s", of, f.Key)], err = proto.Marshal(fromColumn(f, c, nil, 0, b.Rows())); err != nil {
+			if lines[fmt.Sprintf("%d %s", of, f.Key)], err = proto.Marshal(fromColumn(f, c, nil, 0, b.Rows(), false)); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -118,7 +118,7 @@ func (b *fetcher) Column(ctx context.Context, f storage.Field) (storage.Column, 
 func (b *fetcher) fetch(ctx context.Context, fields []storage.Field) (first storage.Column, err error) {
 	var begun columnChunk // the rows received so far of an incomplete column
 	for first == nil {
-		r, err := b.rpc.Columns(ctx, &remotepb.ColumnsRequest{At: b.at, Fields: fromFields(fields), From: uint32(len(begun.numbers)), OmitNulls: true})
+		r, err := b.rpc.Columns(ctx, &remotepb.ColumnsRequest{At: b.at, Fields: fromFields(fields), From: uint32(len(begun.numbers)), OmitNulls: true, MapValues: true})
 		if err != nil {
 			return nil, rpc.Reason(err)
 		}

@@ -148,7 +148,7 @@ func (s *Server) Columns(ctx context.Context, m *remotepb.ColumnsRequest) (*remo
 		if err != nil {
 			return nil, err
 		}
-		own := fromColumn(fields[i], c, only, from, rows)
+		own := fromColumn(fields[i], c, only, from, rows, m.GetMapValues())
 		if coded := own.GetCoded(); coded != nil && coded.Distinct == 0 && from == 0 && m.GetOmitNulls() {
 			coded.Numbers = nil // most of the attributes that edges and facts look for are absent
 		}

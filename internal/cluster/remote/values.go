@@ -7,27 +7,34 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// maxDepth is the maximum nesting depth of lists.
+// maxDepth is the maximum nesting depth of lists and maps.
 const maxDepth = 64
+
+// filledMap is the type of a Map that is sent with its values. Releases up to 0.6.0 refuse it, so a request must allow it.
+const filledMap storage.ValueType = 0x80 | storage.Map
 
 // appendValue appends a value: its type, then
 //
 //	Text, Bytes           length uvarint | bytes
 //	Bool, Int, Double     8 bytes, little endian
-//	List                  count uvarint | values
+//	List, filledMap       count uvarint | values
 //	None, Map             nothing
-func appendValue(b []byte, v *storage.Value) []byte {
-	b = append(b, byte(v.Type))
-	switch v.Type {
+func appendValue(b []byte, v *storage.Value, mapValues bool) []byte {
+	typ := v.Type
+	if typ == storage.Map && mapValues && len(v.List) > 0 {
+		typ = filledMap
+	}
+	b = append(b, byte(typ))
+	switch typ {
 	case storage.Text, storage.Bytes:
 		b = binary.AppendUvarint(b, uint64(len(v.Text)))
 		b = append(b, v.Text...)
 	case storage.Bool, storage.Int, storage.Double:
 		b = binary.LittleEndian.AppendUint64(b, v.Num)
-	case storage.List:
+	case storage.List, filledMap:
 		b = binary.AppendUvarint(b, uint64(len(v.List)))
 		for i := range v.List {
-			b = appendValue(b, &v.List[i])
+			b = appendValue(b, &v.List[i], mapValues)
 		}
 	}
 	return b
@@ -99,6 +106,9 @@ func (p *valueParser) value(v *storage.Value, depth int) {
 		}
 	case storage.List:
 		v.List = p.list(p.uvarint(), depth+1)
+	case filledMap:
+		v.Type, v.List = storage.Map, p.list(p.uvarint(), depth+1)
+		p.bad = p.bad || len(v.List) == 0
 	default:
 		p.bad = true
 	}

@@ -69,13 +69,14 @@ func TestPackNumbers(t *testing.T) {
 func FuzzValues(f *testing.F) {
 	seed := []storage.Value{
 		{}, {Type: storage.Text, Text: "a"}, {Type: storage.Int, Num: math.MaxUint64}, {Type: storage.Map},
+		{Type: storage.Map, List: []storage.Value{{Type: storage.Text, Text: "b"}}},
 		{Type: storage.List, List: []storage.Value{{Type: storage.Bool, Num: 1}, {Type: storage.List}}},
 	}
 	var b []byte
 	for i := range seed {
-		b = appendValue(b, &seed[i])
+		b = appendValue(b, &seed[i], true)
 	}
-	f.Add(b, 5)
+	f.Add(b, len(seed))
 	f.Fuzz(func(t *testing.T, b []byte, n int) {
 		values, err := parseValues(b, n)
 		if err != nil {
@@ -83,7 +84,7 @@ func FuzzValues(f *testing.F) {
 		}
 		var again []byte
 		for i := range values {
-			again = appendValue(again, &values[i])
+			again = appendValue(again, &values[i], true)
 		}
 		if got, err := parseValues(again, len(values)); err != nil || !reflect.DeepEqual(got, values) {
 			t.Fatalf("%+v became %+v, %v", values, got, err)

@@ -1,13 +1,13 @@
 package export
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/internal/validtext"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/storage/trace"
@@ -104,5 +104,5 @@ func jsonLine(request []byte) ([]byte, error) {
 		}
 	}
 	line, err := (&ptrace.JSONMarshaler{}).MarshalTraces(data)
-	return append(bytes.ToValidUTF8(line, []byte("\uFFFD")), '\n'), err
+	return append(validtext.JSON(line), '\n'), err
 }

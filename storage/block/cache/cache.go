@@ -79,7 +79,7 @@ const (
 	StartMinutes             // *StartMinutes
 	Bloom                    // *bloom.Filter, by shard
 	Shard                    // *bloom.Tail, by shard
-	Values                   // *valuefilter.Piece, by piece
+	Values                   // *valuefilter.Piece, by piece and section
 	RowGroup                 // *lookupGroup, by row group
 	Dict                     // *vector.Values, by row group and column
 	Vector                   // *Vector, by row group and column

@@ -31,7 +31,9 @@ const (
 	SectionValues  Section = 26 // the value filter, which queries read in ranges
 	SectionRemoved Section = 27 // the first of six; see RemovedSection
 
-	LastSection = SectionRemoved + rollups.Subjects*rollups.Tiers - 1
+	SectionMapValues Section = 33 // like SectionValues, for the values inside maps; releases up to 0.6.0 do not write it
+
+	LastSection = SectionMapValues
 )
 
 // sectionInfo holds the name and the decoder of a section.
@@ -82,6 +84,7 @@ var sections = [LastSection + 1]sectionInfo{
 	SectionRemoved + 3: removedSection("removed_edges_coarse", rollups.Edges, rollups.CoarseMinutes),
 	SectionRemoved + 4: removedSection("removed_edges_fine", rollups.Edges, rollups.FineMinutes),
 	SectionRemoved + 5: removedSection("removed_edges_hourly", rollups.Edges, rollups.FineHours),
+	SectionMapValues:   {name: "map_values", optional: true, decode: checkMapValues},
 }
 
 // SectionSet is a set of sections; the zero value means all of them.

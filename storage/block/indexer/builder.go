@@ -110,7 +110,7 @@ func (b *Builder) Sections() []index.Packed {
 		section(index.SectionNames, func() { index.AppendNames(&e, s.names.sorted()) }),
 		section(index.SectionCuts, func() { index.AppendCuts(&e, x.RowGroups, s.firsts) }),
 	}
-	return append(append(out, counted...), b.values.finish())
+	return append(append(out, counted...), b.values.finish()...)
 }
 
 // Parts returns the summaries of the normal and the out-of-window traces for meta.json.

@@ -14,9 +14,9 @@ import (
 // valueBuilder collects the value filter of a block. It must add every value that
 // valuefilter.Covers, or queries miss spans.
 type valueBuilder struct {
-	l       *Layout
-	filter  *valuefilter.Builder
-	section []byte // once finished
+	l        *Layout
+	filter   *valuefilter.Builder
+	sections []index.Packed // once finished
 
 	resources, scopes numberSet // those that the open segment has
 	// recent holds 1 + the dictionary codes that were added last, so that a frequent value is hashed only
@@ -171,10 +171,11 @@ func (b *valueBuilder) addRest(g *RowGroup) error {
 	return nil
 }
 
-// finish returns SectionValues.
-func (b *valueBuilder) finish() index.Packed {
-	if b.section == nil {
-		b.section = b.filter.Finish()
+// finish returns SectionValues and SectionMapValues.
+func (b *valueBuilder) finish() []index.Packed {
+	if b.sections == nil {
+		plain, inMaps := b.filter.Finish()
+		b.sections = []index.Packed{index.PackValues(index.SectionValues, plain), index.PackValues(index.SectionMapValues, inMaps)}
 	}
-	return index.PackValues(b.section)
+	return b.sections
 }

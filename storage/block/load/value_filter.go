@@ -35,7 +35,7 @@ type valueMatch struct {
 }
 
 // GroupsWith looks up values in the block's value filter. It reads the header of the index, and at most one
-// piece of the filter for each value. The result is nil if w is nil, or if the filter is missing, damaged
+// piece of each filter for each value. The result is nil if w is nil, or if a filter is missing, damaged
 // or not to be used. All row groups must then be scanned.
 //
 // A search asks first for the block and then for its row groups. The Block keeps the last result for that,
@@ -71,35 +71,44 @@ func (b *Block) matchValues(ctx context.Context, w *valuefilter.Wanted) (*valuef
 	if err != nil {
 		return nil, err
 	}
-	f := b.filterReader(h, w)
-	if f == nil {
+	var filters []valuefilter.Filter
+	for _, f := range b.filterReaders(h, w) {
+		if err := f.read(ctx); err != nil {
+			return nil, err
+		}
+		filters = append(filters, f.piece)
+	}
+	if filters == nil {
 		return nil, nil
 	}
-	if err := f.read(ctx); err != nil {
-		return nil, err
-	}
-	return w.Match(func(hash valuefilter.Hash) *valuefilter.Piece {
-		i, _ := slices.BinarySearch(f.numbers, f.PieceOf(hash))
-		return f.pieces[i]
-	})
+	return w.Match(filters...)
 }
 
 // filterReader reads some pieces of a block's value filter.
 type filterReader struct {
 	valuefilter.Layout
 	b       *Block
-	offset  uint64 // of the section in the index
-	numbers []int  // of the wanted pieces, ascending
+	section *index.SectionPlace
+	numbers []int // of the wanted pieces, ascending
 	pieces  []*valuefilter.Piece
 }
 
-// filterReader returns a reader of the pieces that w needs, or nil if the index has no value filter.
-func (b *Block) filterReader(h *index.Header, w *valuefilter.Wanted) *filterReader {
-	s := SectionOf(h, index.SectionValues)
-	if s == nil {
+// filterReaders returns a reader for each filter that w needs, or nil if the index lacks one. A block without
+// SectionMapValues may have any value inside a map.
+func (b *Block) filterReaders(h *index.Header, w *valuefilter.Wanted) []*filterReader {
+	plain, inMaps := SectionOf(h, index.SectionValues), SectionOf(h, index.SectionMapValues)
+	switch {
+	case plain == nil || w.InMaps() && inMaps == nil:
 		return nil
+	case w.InMaps() && inMaps.Length > 0:
+		return []*filterReader{b.filterReader(plain, w), b.filterReader(inMaps, w)}
 	}
-	f := &filterReader{b: b, offset: s.Offset, Layout: valuefilter.LayoutOf(s.Length)}
+	return []*filterReader{b.filterReader(plain, w)}
+}
+
+// filterReader returns a reader of the pieces that w needs.
+func (b *Block) filterReader(s *index.SectionPlace, w *valuefilter.Wanted) *filterReader {
+	f := &filterReader{b: b, section: s, Layout: valuefilter.LayoutOf(s.Length)}
 	for _, hash := range w.Hashes() { // they are sorted, and so are their pieces
 		f.numbers = append(f.numbers, f.PieceOf(hash))
 	}
@@ -107,11 +116,19 @@ func (b *Block) filterReader(h *index.Header, w *valuefilter.Wanted) *filterRead
 	return f
 }
 
-// missingBytes returns the size of the pieces that are not cached. f may be nil.
-func (f *filterReader) missingBytes() (n int64) {
-	for i := 0; f != nil && i < len(f.numbers); i++ {
-		if !f.b.Cached(cache.Values, f.numbers[i], 0) {
-			n += int64(f.PieceBytes)
+// piece is a valuefilter.Filter, once the pieces are read.
+func (f *filterReader) piece(hash valuefilter.Hash) *valuefilter.Piece {
+	i, _ := slices.BinarySearch(f.numbers, f.PieceOf(hash))
+	return f.pieces[i]
+}
+
+// missingPieceBytes returns the size of the pieces that w needs, and that are not cached.
+func (b *Block) missingPieceBytes(h *index.Header, w *valuefilter.Wanted) (n int64) {
+	for _, f := range b.filterReaders(h, w) {
+		for _, k := range f.numbers {
+			if !b.Cached(cache.Values, k, int(f.section.ID)) {
+				n += int64(f.PieceBytes)
+			}
 		}
 	}
 	return n
@@ -123,7 +140,7 @@ func (b *Block) ValueFilterBytes(ctx context.Context, w *valuefilter.Wanted) (n 
 		n = index.HeaderMax
 	}
 	if h, err := b.filterHeader(ctx); err == nil { // otherwise the actual read reports the error
-		n += b.filterReader(h, w).missingBytes()
+		n += b.missingPieceBytes(h, w)
 	}
 	return n
 }
@@ -131,7 +148,7 @@ func (b *Block) ValueFilterBytes(ctx context.Context, w *valuefilter.Wanted) (n 
 // MissingFilterBytes is like ValueFilterBytes, but reads nothing. It returns 0 until the header has been read.
 func (b *Block) MissingFilterBytes(w *valuefilter.Wanted) int64 {
 	if h := b.indexHeader.Load(); h != nil {
-		return b.filterReader(h, w).missingBytes()
+		return b.missingPieceBytes(h, w)
 	}
 	return 0
 }
@@ -161,11 +178,11 @@ func (f *filterReader) readTogether(ctx context.Context, numbers []int, pieces [
 	var data []byte // from the first piece that is not cached to the last piece
 	first, last := 0, numbers[len(numbers)-1]
 	for i, k := range numbers {
-		pieces[i], err = cache.Load(ctx, f.b.Cache, f.b.Key(cache.Values, k, 0), func() (_ *valuefilter.Piece, _ int64, err error) {
+		pieces[i], err = cache.Load(ctx, f.b.Cache, f.b.Key(cache.Values, k, int(f.section.ID)), func() (_ *valuefilter.Piece, _ int64, err error) {
 			if data == nil {
 				first = k
 				// No bytes count as wanted, so that a prefetched index stays for the scan that may follow.
-				if data, err = f.b.readFor(ctx, object.Index, f.offset+uint64(k)*f.PieceBytes, uint64(last-k+1)*f.PieceBytes, 0); err != nil {
+				if data, err = f.b.readFor(ctx, object.Index, f.section.Offset+uint64(k)*f.PieceBytes, uint64(last-k+1)*f.PieceBytes, 0); err != nil {
 					return nil, 0, err
 				}
 			}

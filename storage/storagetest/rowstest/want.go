@@ -76,6 +76,9 @@ func valueOf(v pcommon.Value) (out storage.Value) {
 		}
 	case pcommon.ValueTypeMap:
 		out.Type = storage.Map
+		for _, e := range v.Map().All() {
+			out.List = append(out.List, valueOf(e))
+		}
 	}
 	return out
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/waterfall"
 	"github.com/clewtrace/clew/frontend/pasted"
 	"github.com/clewtrace/clew/internal/terminal"
+	"github.com/clewtrace/clew/internal/validtext"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -205,7 +206,7 @@ func (o *traceFlags) printOTLP(out io.Writer, t *trace.Trace, exact exactness) e
 		ResourceSpans json.RawMessage `json:"resourceSpans"`
 		exactness
 	}
-	err = json.Unmarshal(otlp, &whole)
+	err = json.Unmarshal(validtext.JSON(otlp), &whole)
 	if err != nil {
 		return err
 	}

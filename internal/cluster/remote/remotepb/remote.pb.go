@@ -1850,6 +1850,7 @@ type ColumnsRequest struct {
 	Fields        []*Field               `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`
 	From          uint32                 `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`                            // first row
 	OmitNulls     bool                   `protobuf:"varint,4,opt,name=omit_nulls,json=omitNulls,proto3" json:"omit_nulls,omitempty"` // a whole column without values may come without Coded.numbers
+	MapValues     bool                   `protobuf:"varint,5,opt,name=map_values,json=mapValues,proto3" json:"map_values,omitempty"` // maps may come with their values
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1908,6 +1909,13 @@ func (x *ColumnsRequest) GetFrom() uint32 {
 func (x *ColumnsRequest) GetOmitNulls() bool {
 	if x != nil {
 		return x.OmitNulls
+	}
+	return false
+}
+
+func (x *ColumnsRequest) GetMapValues() bool {
+	if x != nil {
+		return x.MapValues
 	}
 	return false
 }
@@ -2261,13 +2269,15 @@ const file_internal_cluster_remote_remotepb_remote_proto_rawDesc = "" +
 	"\x12IdentitiesResponse\x12\x1e\n" +
 	"\n" +
 	"identities\x18\x01 \x01(\fR\n" +
-	"identities\"\x9b\x01\n" +
+	"identities\"\xba\x01\n" +
 	"\x0eColumnsRequest\x12'\n" +
 	"\x02at\x18\x01 \x01(\v2\x17.clew.remote.v1.BatchAtR\x02at\x12-\n" +
 	"\x06fields\x18\x02 \x03(\v2\x15.clew.remote.v1.FieldR\x06fields\x12\x12\n" +
 	"\x04from\x18\x03 \x01(\rR\x04from\x12\x1d\n" +
 	"\n" +
-	"omit_nulls\x18\x04 \x01(\bR\tomitNulls\"C\n" +
+	"omit_nulls\x18\x04 \x01(\bR\tomitNulls\x12\x1d\n" +
+	"\n" +
+	"map_values\x18\x05 \x01(\bR\tmapValues\"C\n" +
 	"\x0fColumnsResponse\x120\n" +
 	"\acolumns\x18\x01 \x03(\v2\x16.clew.remote.v1.ColumnR\acolumns\"}\n" +
 	"\x06Column\x12\x14\n" +
