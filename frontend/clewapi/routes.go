@@ -244,6 +244,7 @@ var routes = map[string]struct {
 		Params: inRange(
 			apispec.Text("name", "The node's name in the service graph. If it is missing, or is not on the map, the response lists `dependencies` instead."),
 			apispec.Choice("kind", "Needed only if nodes of several kinds have the name.", "database", "cache", "queue", "external"),
+			apispec.Text("contains", "Lists only the statements that have this in their text, or in the service or operation of an endpoint. Case is ignored."),
 			apispec.Limit("limit", "The number of statements.", defaultStatements, maxStatements),
 			apispec.Flag("lines", "Adds the values of the charts.")),
 	}},

@@ -135,6 +135,7 @@ func statementParams(v url.Values) (req statements.Request, kind string, err err
 			return req, "", frontend.BadParam("limit", "%.40q: want a number from 1 to %d", s, maxStatements)
 		}
 	}
+	req.Contains = strings.TrimSpace(v.Get("contains"))
 	req.Lines, err = frontend.BoolParam(v, "lines")
 	return req, kind, err
 }

@@ -97,6 +97,38 @@ func TestStatementsOfDatabase(t *testing.T) {
 	}
 }
 
+func TestFilterOfStatements(t *testing.T) {
+	l := newDependencyLab(t)
+	l.query(nil, "cart", time.Minute, 90*time.Millisecond, "SELECT * FROM carts")
+	l.query(nil, "cart", time.Minute, 6*time.Millisecond, "SELECT * FROM coupons")
+	l.query(l.request(nil, "cron", "Nightly", time.Minute), "cron", time.Minute, 4*time.Millisecond, "VACUUM")
+	l.push(false)
+	for contains, want := range map[string]string{"COUPON": "SELECT * FROM coupons 0.06", "cron+night": "VACUUM 0.04"} {
+		r := l.dependency("store", "&limit=1&contains="+contains)
+		if len(r.Statements) != 1 || fmt.Sprint(r.Statements[0].Text, " ", r.Statements[0].Share) != want || r.Omitted != nil {
+			t.Errorf("%s: %q, %+v", contains, r.lines(), r.Omitted)
+		}
+	}
+}
+
+// TestNamesThatAreNotUTF8 asks for a service, an operation and a dependency by the names that clients see.
+func TestNamesThatAreNotUTF8(t *testing.T) {
+	l := newDependencyLab(t)
+	request := l.request(nil, "caf\xe9", "pay \xe2\x82", time.Minute)
+	l.span(request, "caf\xe9", ptrace.SpanKindClient, "query", time.Minute, time.Millisecond, "db.system.name=postgresql", "server.address=st\xf6re", "db.query.text=VACUUM")
+	l.push(true)
+	if r := l.dependency("st\uFFFDre", ""); len(r.Statements) != 1 {
+		t.Errorf("statements %q", r.lines())
+	}
+	var totals struct{ Spans int }
+	l.get("totals?service=caf\uFFFD", &totals)
+	var found struct{ Traces []any }
+	l.get("search?service=caf\uFFFD&operation=pay+\uFFFD\uFFFD", &found)
+	if totals.Spans != 2 || len(found.Traces) != 1 {
+		t.Errorf("%d spans and %d traces, want 2 and 1", totals.Spans, len(found.Traces))
+	}
+}
+
 func TestStatementsOfExternalService(t *testing.T) {
 	l := newDependencyLab(t)
 	const host = `pay "\ example`

@@ -23,6 +23,11 @@ function span(service, kind, name, ago, ms, attributes = {}, parent = undefined,
 }
 
 before(async () => {
+  const word = (n) => [...String(n)].map((digit) => 'ghijklmnop'[digit]).join('');
+  for (let i = 0; i <= 100; i++) {
+    const text = i < 100 ? `SELECT ${word(i)} FROM usual` : 'SELECT * FROM rare';
+    span('reports', 3, 'query', 600, i < 100 ? 2 : 1, { 'db.system.name': 'postgresql', 'server.address': 'archive', 'db.query.text': text });
+  }
   for (let ago = 7000, i = 0; ago > 100; ago -= 20, i++) {
     const recent = ago < 3000;
     const request = span('shop', 2, `GET /carts/${i}`, ago, 200);
@@ -97,6 +102,15 @@ test('one step from the map says which statements load a database, and who sends
   await rows().first().getByRole('button').click();
   await page.getByRole('link', { name: /^failed/ }).click();
   await page.waitForURL(/\/team\/clew\/trace\/d0+\w+\?span=/);
+  assert.deepEqual(complaints, []);
+});
+
+test('the filter finds a statement beyond the first 100', async () => {
+  await page.goto(`${app}/dependency?name=archive&lookback=1h`);
+  await page.getByText('Not listed: 1 more').waitFor();
+  await page.getByLabel('Filter statements').fill('rare');
+  await rows().filter({ hasText: 'SELECT * FROM rare' }).waitFor();
+  assert.equal(await rows().count(), 1);
   assert.deepEqual(complaints, []);
 });
 

@@ -188,6 +188,10 @@ test('the picker of namespaces selects services on all lists, and is remembered'
   await page.locator('.map-box.failing[title*="incident since"]', { hasText: 'search-5' }).waitFor();
   assert.doesNotMatch(await region('Incidents').innerText(), /ledger-3/);
   await picture('team-map');
+  const find = page.getByRole('searchbox', { name: 'Find a service' });
+  await find.fill('geo-1');
+  await page.getByRole('status').filter({ hasText: 'The chosen namespaces hide' }).getByRole('link', { name: 'geo-1', exact: true }).waitFor();
+  await find.fill('');
   await picker.selectOption({ label: '+ geo' });
 
   // It is no access control.

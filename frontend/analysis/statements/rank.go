@@ -114,6 +114,9 @@ func (f *finder) rank(c *calls) {
 		f.out.OneIn = math.Round(c.OneIn() * f.rowGroups.oneIn)
 	}
 	f.out.OneIn = max(f.out.OneIn, c.summarizedOneIn)
+	if wanted := strings.ToLower(f.Contains); wanted != "" {
+		groups = slices.DeleteFunc(groups, func(g *group) bool { return !g.contains(wanted) })
+	}
 	listed := min(len(groups), f.Limit)
 	keepWaits(groups, listed)
 	for _, g := range groups[:listed] {
@@ -161,6 +164,13 @@ func (f *finder) groups(c *calls) (groups []*group) {
 		return cmp.Or(cmp.Compare(b.total, a.total), len(b.current)-len(a.current), cmp.Compare(b.earlier, a.earlier), strings.Compare(a.text.shown, b.text.shown), cmp.Compare(a.text.id, b.text.id))
 	})
 	return groups
+}
+
+// contains reports whether the statement or one of its endpoints has a text, which is in lower case.
+func (g *group) contains(wanted string) bool {
+	has := func(text string) bool { return strings.Contains(strings.ToLower(text), wanted) }
+	inEndpoint := func(part []*call) bool { return has(part[0].endpoint.service.Name + " " + part[0].endpoint.operation) }
+	return has(g.text.shown) || slices.ContainsFunc(byEndpoint(g.current), inEndpoint)
 }
 
 func byDuration(a, b call) int {

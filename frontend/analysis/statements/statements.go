@@ -54,6 +54,8 @@ type Request struct {
 	// Limit is the number of statements to list. Lines asks for the values of charts.
 	Limit int
 	Lines bool
+	// Contains, if not empty, lists only the statements that have it in their text or in an endpoint, in any case.
+	Contains string
 	// MaxSpans limits the spans that are held for the statements, and the messages that are held for the lag.
 	MaxSpans int
 	// MaxTraces and MaxRange are the tenant's limits for one search. 0 means unlimited.

@@ -14,8 +14,13 @@ export type Neighbour = api.ServicemapNeighbour;
 export type Dependency = api.StatementsResponse & Required<Pick<api.StatementsResponse, 'charts'>>;
 export type Dependencies = api.DependenciesResponse & { node?: undefined };
 
-export async function getDependency(range: { from: number; to: number }, name: string, kind: string, signal?: AbortSignal): Promise<Answer<Dependency | Dependencies>> {
-  const got = await getJSON<Dependency | Dependencies>('api/clew/statements', { ...rangeParams(range), name, kind, lines: 'true', limit: '100' }, signal);
+/** The most statements that a response lists. */
+export const listedStatements = 100;
+
+/** contains narrows the list of statements. */
+export async function getDependency(range: { from: number; to: number }, name: string, kind: string, signal?: AbortSignal, contains = ''): Promise<Answer<Dependency | Dependencies>> {
+  const params = { ...rangeParams(range), name, kind, lines: 'true', limit: String(listedStatements), ...(contains && { contains }) };
+  const got = await getJSON<Dependency | Dependencies>('api/clew/statements', params, signal);
   const d = got.value;
   const value = d.node
     ? { ...d, node: asOfNow(d.node), callers: d.callers?.map(asOfNow), consumers: d.consumers?.map(asOfNow) }

@@ -7193,6 +7193,8 @@ export interface operations {
                 name?: string;
                 /** @description Needed only if nodes of several kinds have the name. */
                 kind?: "database" | "cache" | "queue" | "external";
+                /** @description Lists only the statements that have this in their text, or in the service or operation of an endpoint. Case is ignored. */
+                contains?: string;
                 /** @description The number of statements. */
                 limit?: number;
                 /** @description Adds the values of the charts. */

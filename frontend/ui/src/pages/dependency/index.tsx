@@ -98,7 +98,7 @@ function Details({ of: d, found, range }: { of: Dependency; found: Found; range:
       {d.lag && <LagPanel queue={d.node} time={d} lag={d.lag} consumed={(d.consumers ?? []).reduce((sum, c) => sum + c.now.calls, 0)} />}
       {d.node.failedStage && <Stages of={d} />}
       <Waits of={d} />
-      <Statements of={d} goesOn={isUnhealthy(markedNode(d.node, found.known))} />
+      <Statements of={d} range={range} goesOn={isUnhealthy(markedNode(d.node, found.known))} />
       {!d.node.failedStage && <Stages of={d} />}
       {isQueue ? <div class="panels">{services('Producers', d.callers)}{services('Consumers', d.consumers, true)}</div> : services('Callers', d.callers)}
       {d.omittedServices && <p class="quiet">The {d.omittedServices} services with the fewest calls are left out.</p>}

@@ -1,8 +1,11 @@
 import type { ComponentChildren } from 'preact';
 import type { NodeKind } from '../../api/graph';
-import type { Dependency, Statement, Timings } from '../../api/statements';
+import { getDependency, listedStatements, type Dependency, type Statement, type Timings } from '../../api/statements';
+import { useCached } from '../../api/use-cached';
 import { namespaces } from '../../state/login';
+import type { ShownRange } from '../../state/range';
 import { setQuery, useLocation } from '../../state/router';
+import { Answered } from '../../components/answered';
 import { CopyButton } from '../../components/copy-button';
 import { Count, ErrorShare, subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
@@ -22,6 +25,9 @@ const nouns: Partial<Record<NodeKind, string>> = { cache: 'Command', queue: 'Ope
 /** A change is shown from this factor on, and highlighted if the statement also has this share of the time. */
 const changeFactor = 1.25;
 const largeShare = 0.05;
+
+/** How long the filter must stay the same before the server is asked, in milliseconds. */
+const typingPause = 300;
 
 const callsOf = (d: Dependency, s: Statement): CountedSpans => ({
   subject: nodeSubject(d.node), only: { statement: s.id, side: d.node.kind === 'queue' ? 'both' : undefined }, what: s.text, about: Boolean(d.oneIn), time: d,
@@ -52,15 +58,12 @@ export function Waits({ of: d }: { of: Dependency }) {
 
 /** The statements by total time. The URL keeps the filter and the open statement. goesOn says that the dependency is
  * unhealthy now, so that a change may be red. */
-export function Statements({ of: d, goesOn }: { of: Dependency; goesOn: boolean }) {
-  const { query } = useLocation();
-  const find = query.get('find') ?? '';
-  const open = query.get('statement');
+export function Statements({ of: d, range, goesOn }: { of: Dependency; range: ShownRange; goesOn: boolean }) {
+  const find = useLocation().query.get('find') ?? '';
   const noun = nouns[d.node.kind] ?? 'Statement';
   const wanted = find.trim().toLowerCase();
-  const list = d.statements.filter((s) => !s.wait && [s.text, ...s.endpoints.map((e) => `${e.service} ${e.operation ?? ''}`)].some((t) => t.toLowerCase().includes(wanted)));
-  const [visible, end] = useVisibleRows(list.length);
-  const shown = Math.max(visible, list.findIndex((s) => s.id === open) + 1);
+  const matches = (s: Statement): boolean => [s.text, ...s.endpoints.map((e) => `${e.service} ${e.operation ?? ''}`)].some((t) => t.toLowerCase().includes(wanted));
+  const hasAll = d.statements.length < listedStatements && d.statements.every((s) => !s.omittedEndpoints);
   return (
     <section class="panel" aria-label={`${noun}s`}>
       <div class="panel-head">
@@ -69,7 +72,36 @@ export function Statements({ of: d, goesOn }: { of: Dependency; goesOn: boolean 
         {d.oneIn && <p class="quiet">Clew read one in {groupDigits(d.oneIn)} of the ordinary calls. A shorter time range is more exact.</p>}
         <input class="select filter" type="search" aria-label={`Filter ${noun.toLowerCase()}s`} placeholder="Filter" value={find} onInput={(e) => setQuery({ find: e.currentTarget.value })} />
       </div>
-      {list.length === 0 ? <p class="nothing">{wanted ? 'None matches the filter.' : 'None in this time range.'}</p> : (
+      {wanted && !hasAll
+        ? <Matching of={d} range={range} wanted={wanted} goesOn={goesOn} noun={noun} />
+        : <Table of={{ ...d, statements: d.statements.filter(matches) }} isFiltered={Boolean(wanted)} goesOn={goesOn} noun={noun} />}
+    </section>
+  );
+}
+
+/** Has the server filter the statements, because the page has only some of them. */
+function Matching({ of: { node }, range, wanted, goesOn, noun }: { of: Dependency; range: ShownRange; wanted: string; goesOn: boolean; noun: string }) {
+  const found = useCached(`statements ${JSON.stringify([range.name, node.kind, node.name, wanted])}`, range.version, async (signal) => {
+    await new Promise((resolve) => setTimeout(resolve, typingPause));
+    signal.throwIfAborted();
+    return getDependency(range, node.name, node.kind, signal, wanted);
+  });
+  return (
+    <Answered of={found} what={`the ${noun.toLowerCase()}s`}>
+      {(d) => (d.node ? <Table of={d} isFiltered goesOn={goesOn} noun={noun} /> : <p class="nothing">None in this time range.</p>)}
+    </Answered>
+  );
+}
+
+function Table({ of: d, isFiltered, goesOn, noun }: { of: Dependency; isFiltered: boolean; goesOn: boolean; noun: string }) {
+  const open = useLocation().query.get('statement');
+  const list = d.statements.filter((s) => !s.wait);
+  const [visible, end] = useVisibleRows(list.length);
+  const shown = Math.max(visible, list.findIndex((s) => s.id === open) + 1);
+  const noMatch = d.oneIn ? 'None of the calls that were read matches the filter.' : 'None matches the filter.';
+  return (
+    <>
+      {list.length === 0 ? <p class="nothing">{isFiltered ? noMatch : 'None in this time range.'}</p> : (
         <table class="figures statements">
           <thead>
             <tr>
@@ -84,7 +116,7 @@ export function Statements({ of: d, goesOn }: { of: Dependency; goesOn: boolean 
       <div ref={end} />
       {d.omitted && <p class="dependency-note quiet">Not listed: {groupDigits(d.omitted.statements)} more, with {formatPercent(d.omitted.share)} of the {namespaces ? 'visible' : 'total'} time.</p>}
       {namespaces && <p class="dependency-note quiet">Calls from other namespaces are hidden, so the shares of the total time are not known.</p>}
-    </section>
+    </>
   );
 }
 

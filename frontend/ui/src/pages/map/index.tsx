@@ -18,7 +18,7 @@ import { RolesNote } from '../../components/roles-note';
 import { clockRange, clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
 import { mapOfOthers } from '../../model/own-service';
-import type { Graph } from '../../model/service-map';
+import type { Graph, GraphNode } from '../../model/service-map';
 import { Around } from './around';
 import { CallsTable } from './calls-table';
 import { findNodes } from './fleet';
@@ -40,6 +40,12 @@ export default function MapPage() {
   const graph = loaded.state === 'loaded' ? loaded.answer.value : null;
   const found = useHealth(range, loaded.state !== 'loading', undefined, namespaces);
 
+  // A name that the chosen namespaces lack is looked for in the others.
+  const looksFurther = Boolean(namespaces && find.trim() && graph && findNodes(graph, find).length === 0);
+  const whole = useCached<Graph | null>(looksFurther ? `graph ${range.name} in ` : 'no graph', range.version,
+    (signal) => (looksFurther ? getGraph(range, undefined, signal) : Promise.resolve({ value: null, incomplete: null })));
+  const hidden = whole.state === 'loaded' && whole.answer.value ? findNodes(whole.answer.value, find) : [];
+
   const owner = graph?.nodes.find((n) => n.sidecars?.includes(service))?.name;
   useEffect(() => { if (owner) setQuery({ service: owner }); }, [owner]);
 
@@ -56,7 +62,8 @@ export default function MapPage() {
   const type = (text: string): void => (service ? navigate(rangeHref('/map', { find: text })) : setQuery({ find: text, view: '' }));
   const open = (e: Event): void => {
     e.preventDefault();
-    const [best] = graph ? findNodes(graph, find) : [];
+    if (whole.state === 'loading' && looksFurther) return;
+    const [best] = graph && !looksFurther ? findNodes(graph, find) : hidden;
     if (best) navigate(rangeHref('/map', { service: best.name }));
     announce(best ? `${best.name} is now centred` : 'No node has that name');
   };
@@ -75,10 +82,26 @@ export default function MapPage() {
       </div>
       <Findings found={found} list={found.open} range={range} />
       <RolesNote of={loaded} />
-      <Answered of={loaded} what="the map">
-        {(g) => (service && g.omittedEdges ? <OwnGraph service={service} found={found} range={range} /> : <Shown graph={g} service={service} found={found} range={range} />)}
-      </Answered>
+      {looksFurther ? <Answered of={whole} what="the other namespaces">{() => <Hidden nodes={hidden} find={find.trim()} />}</Answered> : (
+        <Answered of={loaded} what="the map">
+          {(g) => (service && g.omittedEdges ? <OwnGraph service={service} found={found} range={range} /> : <Shown graph={g} service={service} found={found} range={range} />)}
+        </Answered>
+      )}
     </div>
+  );
+}
+
+/** The most nodes outside the chosen namespaces that are named. */
+const mostHidden = 10;
+
+/** Names the nodes that match, although none in the chosen namespaces does. */
+function Hidden({ nodes, find }: { nodes: GraphNode[]; find: string }) {
+  if (nodes.length === 0) return <p class="panel map-none" role="status">No node has calls in this time range with “<bdi>{find}</bdi>” in its name.</p>;
+  return (
+    <p class="panel map-none" role="status">
+      The chosen namespaces hide {nodes.slice(0, mostHidden).map((n, i) => <>{i > 0 && ', '}<a href={rangeHref('/map', { service: n.name })}><bdi>{n.name}</bdi></a></>)}
+      {nodes.length > mostHidden && ` and ${nodes.length - mostHidden} more`}.
+    </p>
   );
 }
 
