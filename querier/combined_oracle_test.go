@@ -387,6 +387,6 @@ func (f *fleet) querierWithout(rules ...string) *querier.Querier {
 		recent = remoteRecent{recent, f.far}
 	}
 	cfg := querier.DefaultConfig()
-	cfg.MaxMetricsRange, cfg.NamesLookback = 100*365*24*time.Hour, 100*365*24*time.Hour
+	cfg.MaxMetricsRange = 100 * 365 * 24 * time.Hour
 	return querier.New(cfg, recent, f.blocks, querier.Options{WithoutRules: rules})
 }

@@ -14,8 +14,9 @@ type Config struct {
 	Concurrency int `yaml:"concurrency" min:"1" max:"1024"`
 	// Horizon has no effect. All spans of a trace are joined, however long it paused.
 	Horizon time.Duration `yaml:"horizon" min:"1s"`
-	// NamesLookback is how far back from the newest span the lists of services and operations look.
-	NamesLookback time.Duration `yaml:"names_lookback" min:"1m"`
+	// NamesLookback is how far back from the newest span the lists of services and operations look. 0: they list
+	// all that is stored.
+	NamesLookback time.Duration `yaml:"names_lookback" min:"0"`
 	// MaxReadBytes is how many bytes of blocks one query may read. A search that needs more returns
 	// the newest traces that it is sure of, and says so. An aggregating query is refused.
 	MaxReadBytes setting.Bytes `yaml:"max_read_bytes" min:"1MiB"`
@@ -43,7 +44,7 @@ type Config struct {
 
 // DefaultConfig returns the defaults. Those for metrics queries are Tempo's.
 func DefaultConfig() Config {
-	return Config{Concurrency: 16, Horizon: time.Hour, NamesLookback: 72 * time.Hour, MaxReadBytes: 16 << 30, MaxMemoryBytes: 512 << 20, CountsCacheBytes: 128 << 20,
+	return Config{Concurrency: 16, Horizon: time.Hour, MaxReadBytes: 16 << 30, MaxMemoryBytes: 512 << 20, CountsCacheBytes: 128 << 20,
 		MaxMetricsRange: 24 * time.Hour, MaxBy: 5}
 }
 

@@ -18,7 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Services returns the sorted names of the services within querier.names_lookback.
+// Services returns the sorted names of the stored services. See Config.NamesLookback.
 func (q *Querier) Services(ctx context.Context, id tenant.ID) ([]string, storage.Completeness, error) {
 	seen := map[string]bool{}
 	c, err := view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "names"}, func(ctx context.Context, s *view.Set) error {

@@ -3,16 +3,18 @@ package querier_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestNamesLookback spreads four days of operations over blocks with random boundaries. Exactly the
-// operations of the last three days must be listed.
+// TestNamesLookback spreads four days of operations over blocks with random boundaries. By default all must be listed,
+// and with a lookback of three days exactly theirs.
 func TestNamesLookback(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	const hours = 96
@@ -28,7 +30,13 @@ func TestNamesLookback(t *testing.T) {
 				own = nil
 			}
 		}
-		got, c, err := newQuerier(sets(nil), blocks).Operations(t.Context(), tenant.Single, "a")
+		cfg := querier.DefaultConfig()
+		got, _, err := querier.New(cfg, sets(nil), blocks, querier.Options{}).Operations(t.Context(), tenant.Single, "a")
+		if err != nil || len(got) != hours {
+			t.Fatalf("%d operations by default, want %d: %v", len(got), hours, err)
+		}
+		cfg.NamesLookback = 72 * time.Hour
+		got, c, err := querier.New(cfg, sets(nil), blocks, querier.Options{}).Operations(t.Context(), tenant.Single, "a")
 		if err != nil || !c.Complete() {
 			t.Fatal(err, c)
 		}
@@ -38,6 +46,23 @@ func TestNamesLookback(t *testing.T) {
 		}
 		if len(got) != 73 || !seen[fmt.Sprint("op-", hours-1)] || !seen[fmt.Sprint("op-", hours-73)] {
 			t.Fatalf("%d operations, want those of the last 72 hours: %v", len(got), got)
+		}
+	}
+}
+
+// TestServicesOfAllBlocks has a service in each of ten weeks. The second list comes from the cache.
+func TestServicesOfAllBlocks(t *testing.T) {
+	blocks, rng := newMemoryBlocks(nil), rand.New(rand.NewPCG(1, 0))
+	var want []string
+	for week := range uint64(10) {
+		start := base - week*uint64(7*24*time.Hour)
+		want = append(want, fmt.Sprint("job-", week))
+		blocks.write(t, rng, setOf(t, encode(t, []*oSpan{{trace: [16]byte{byte(week + 1)}, id: [8]byte{1}, service: want[week], start: start, end: start}})))
+	}
+	q := newQuerier(sets(nil), blocks)
+	for range 2 {
+		if got, c, err := q.Services(t.Context(), tenant.Single); err != nil || !c.Complete() || !slices.Equal(got, want) {
+			t.Errorf("%v, want %v: %v, %+v", got, want, err, c)
 		}
 	}
 }

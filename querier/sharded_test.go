@@ -57,7 +57,7 @@ type shardedQueriers struct {
 
 func shardedConfig() querier.Config {
 	cfg := querier.DefaultConfig()
-	cfg.MaxMetricsRange, cfg.NamesLookback = 100*365*24*time.Hour, 100*365*24*time.Hour
+	cfg.MaxMetricsRange = 100 * 365 * 24 * time.Hour
 	return cfg
 }
 

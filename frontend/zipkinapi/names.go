@@ -1,6 +1,7 @@
 package zipkinapi
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 
@@ -11,7 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// remoteServices lists the services that a service calls, by the names in its spans.
+// remoteServices lists the services that a service calls, by the names in its spans. That takes a scan, so it looks
+// beyond recentWindow only if that has none, as for a weekly job.
 func (a *api) remoteServices(w http.ResponseWriter, r *http.Request) error {
 	service := r.URL.Query().Get("serviceName")
 	if service == "" {
@@ -21,7 +23,20 @@ func (a *api) remoteServices(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return frontend.BadParam("serviceName", "%s", err)
 	}
-	return a.listValues(w, r, q.Pipeline.Stages[0].(*traceql.Filter), &traceql.Field{Scope: traceql.ScopeSpan, Name: "service.peer.name"}, &traceql.Field{Scope: traceql.ScopeSpan, Name: "peer.service"})
+	filter := q.Pipeline.Stages[0].(*traceql.Filter)
+	peers := []*traceql.Field{{Scope: traceql.ScopeSpan, Name: "service.peer.name"}, {Scope: traceql.ScopeSpan, Name: "peer.service"}}
+	start, end := a.recent()
+	list, c, err := a.listValues(r, start, end, filter, peers...)
+	if err == nil && len(list) == 0 {
+		list, c, err = a.listValues(r, 0, end, filter, peers...)
+		if errors.As(err, new(*traceql.RequestError)) { // a limit has refused so long a scan
+			err = nil
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return writeNames(w, &c, list)
 }
 
 // values lists the values of a tag.
@@ -30,18 +45,20 @@ func (a *api) values(w http.ResponseWriter, r *http.Request) error {
 	if key == "" {
 		return frontend.BadParam("key", "is required")
 	}
-	return a.listValues(w, r, nil, &traceql.Field{Name: key})
+	start, end := a.recent()
+	list, c, err := a.listValues(r, start, end, nil, &traceql.Field{Name: key})
+	if err != nil {
+		return err
+	}
+	return writeNames(w, &c, list)
 }
 
-func (a *api) listValues(w http.ResponseWriter, r *http.Request, filter *traceql.Filter, of ...*traceql.Field) error {
-	var c storage.Completeness
-	var list []string
+func (a *api) listValues(r *http.Request, start, end uint64, filter *traceql.Filter, of ...*traceql.Field) (list []string, c storage.Completeness, err error) {
 	for i, f := range of {
-		req := &traceql.TagValuesRequest{Field: f, Filter: filter, Limit: maxNames}
-		req.Start, req.End = a.recent()
+		req := &traceql.TagValuesRequest{Field: f, Filter: filter, Start: start, End: end, Limit: maxNames}
 		got, err := a.ql.TagValues(r.Context(), frontend.TenantOf(r), req)
 		if err != nil {
-			return err
+			return nil, c, err
 		}
 		for i := range got.Values {
 			list = append(list, tempopb.Text(&got.Values[i]))
@@ -53,7 +70,7 @@ func (a *api) listValues(w http.ResponseWriter, r *http.Request, filter *traceql
 		}
 	}
 	slices.Sort(list)
-	return writeNames(w, &c, slices.Compact(list))
+	return slices.Compact(list), c, nil
 }
 
 // keys lists the tag names.

@@ -41,7 +41,7 @@ func startInstallations(t *testing.T, settings ...string) *installations {
 	var flags []string
 	for _, s := range append(settings, "multitenancy=true", "self_tracing.enabled=false", "deletion.enabled=true", "compactor.interval=1s", "frontend.query_timeout=10s",
 		"compactor.grace=10s", "storage.cluster_id=test",
-		"ingester.block.max_idle=1h", "ingester.block.max_age=1h", "querier.names_lookback=1000h") {
+		"ingester.block.max_idle=1h", "ingester.block.max_age=1h") {
 		flags = append(flags, "--set", s)
 	}
 	server := s3test.Start(t)

@@ -26,8 +26,7 @@ func TestClusterOracle(t *testing.T) {
 	t.Parallel()
 	seed, rounds := testseed.New(t), effort.Rounds(t, uint64(4), 4, 300)
 	alignOracleClock()
-	settings := []string{"multitenancy=true", "self_tracing.enabled=false", "compactor.interval=1s", "ingester.block.max_idle=1h", "ingester.block.max_age=1h",
-		"querier.names_lookback=1000h"} // traces pause for days, and names that are older are listed only while they are live
+	settings := []string{"multitenancy=true", "self_tracing.enabled=false", "compactor.interval=1s", "ingester.block.max_idle=1h", "ingester.block.max_age=1h"}
 	var flags, toUp []string
 	for _, s := range settings {
 		flags, toUp = append(flags, "--set", s), append(toUp, "-set", s)

@@ -293,7 +293,7 @@ func (b *Billion) checkDifferences(body []byte, in Interval) error {
 	return cmp.Or(err, about("selected spans", got.Selected, all.Errors.Weighted), about("other spans", got.Rest, all.Spans.Weighted-all.Errors.Weighted))
 }
 
-// checkNames checks the list of services, which covers querier.names_lookback, or a little more.
+// checkNames checks the list of services against those of the last three days.
 func (b *Billion) checkNames(body []byte, _ Interval) error {
 	var got struct{ Services []string }
 	if err := json.Unmarshal(body, &got); err != nil {
