@@ -98,7 +98,7 @@ func TestTextIsFoundAsItIsShown(t *testing.T) {
 		for _, cut := range []string{"\uFFFD", "\uFFFD\uFFFD"} {
 			expectTraces(t, place, q, map[string]int{
 				`name = "pay (` + cut + `"`: 1, `name != "pay (` + cut + `"`: 0, `"5 ` + cut + `" = .text`: 1, `event.note = "` + cut + `!"`: 1,
-				`has("5 ` + cut + `")`: 1, `tag("text", "5 ` + cut + `")`: 1, `span.text = "6 ` + cut + `"`: 0,
+				`name =~ "pay .\xe2\x82"`: 1, `has("5 ` + cut + `")`: 1, `tag("text", "5 ` + cut + `")`: 1, `span.text = "6 ` + cut + `"`: 0,
 			})
 			query := &storage.Query{Service: "caf\uFFFD", Operation: "pay (" + cut, Tags: []storage.Tag{{Key: "note", Value: cut + "!"}}}
 			if ids := tracesOfSearch(t.Context(), t, q, query); len(ids) != 1 {

@@ -43,6 +43,9 @@ func Collapse(s string) string {
 	}, s)
 }
 
+// Regexp repairs a regular expression that quotes a stored text, so that it compiles and matches that text.
+func Regexp(pattern string) string { return strings.Map(func(r rune) rune { return r }, pattern) }
+
 // Pattern returns a regular expression for the texts that Matches accepts, if MayBeRepaired holds. Package regexp reads
 // an invalid byte as U+FFFD.
 func Pattern(asked string) string {

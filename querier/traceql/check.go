@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/internal/shorten"
+	"github.com/clewtrace/clew/internal/validtext"
 )
 
 // anyType is the static type of attributes, whose real type can differ from span to span.
@@ -194,6 +195,7 @@ func (p *parser) checkRegex(pos int, o Op, r FieldExpr) {
 // Regexp compiles a pattern with the semantics of `=~`: RE2 syntax, anchored at both ends, and with a dot
 // that also matches newlines.
 func Regexp(pattern string) (*regexp.Regexp, error) {
+	pattern = validtext.Regexp(pattern)
 	// Parse the pattern on its own first, so that an unbalanced parenthesis cannot close the anchoring
 	// group.
 	re, err := syntax.Parse(pattern, syntax.Perl)

@@ -164,6 +164,9 @@ func TestEverySection(t *testing.T) {
 		if index.RemovedSections.Has(id) {
 			raw[id] = []byte{1} // TestRemovedRollups covers their contents
 		}
+		if id == index.SectionMapValues && raw[id] != nil {
+			raw[id] = []byte{1} // it is empty without maps; TestValueFilterOracle in querier covers its contents
+		}
 		if raw[id] == nil {
 			t.Errorf("section %s: indexer.Builder does not make it", id)
 		} else if bytes.Equal(raw[id], make([]byte, len(raw[id]))) && id != index.SectionCuts {

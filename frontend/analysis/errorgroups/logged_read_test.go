@@ -197,7 +197,7 @@ func TestRefreshOfUnchangedBlocks(t *testing.T) {
 	}
 	l.outage(5, time.Hour, time.Minute, true)
 	a, w := l.measure(request)
-	if w.stamped != 2*5 {
+	if w.stamped != 3*5 { // their spans, and their records for the range and for the lookback period
 		t.Errorf("with 5 new requests: %+v", w)
 	}
 	l.sameAnswer("with new requests", a, request)

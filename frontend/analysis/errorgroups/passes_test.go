@@ -103,7 +103,7 @@ func TestManySmallGroupsTakeOneSearch(t *testing.T) {
 	l.Push("a", true)
 	searches := 0
 	l.via = call.Methods{Runner: call.RunnerFunc(func(ctx context.Context, c call.Call) (any, error) {
-		if c.Kind == call.SearchTraceQL {
+		if c.Kind == call.SearchTraceQL && !c.Tenant.IsLogs() {
 			searches++
 		}
 		return call.To(l.Querier).Run(ctx, c)

@@ -3,6 +3,7 @@ package remote
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -60,7 +61,7 @@ func TestKeptColumns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, want := byRow(c, b.Rows()), byRow(now, b.Rows())
+		got, want := byRow(c, b.Rows()), withEmptyMaps(byRow(now, b.Rows()))
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("field %s was %v, and is %v", name, got, want)
 		}
@@ -68,6 +69,36 @@ func TestKeptColumns(t *testing.T) {
 	}
 	if len(seen) != int(storage.OfLinkSpan)+1 {
 		t.Errorf("%d different columns: a field could take the place of another unseen", len(seen))
+	}
+}
+
+// withEmptyMaps returns values as 0.6.0 sends them.
+func withEmptyMaps(values []storage.Value) []storage.Value {
+	out := slices.Clone(values)
+	for i := range out {
+		out[i].List = withEmptyMaps(out[i].List)
+		if out[i].Type == storage.Map {
+			out[i].List = nil
+		}
+	}
+	return out
+}
+
+// TestMapValuesTravelOnRequest has a map in a list. 0.6.0 does not ask for its values, and would refuse them.
+func TestMapValuesTravelOnRequest(t *testing.T) {
+	b, f := keptBatch(t), storage.Field{Of: storage.OfSpan, Key: "k"}
+	own, err := b.Column(t.Context(), f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, asked := range []bool{true, false} {
+		c, _, err := toColumn(fromColumn(f, own, nil, 0, b.Rows(), asked), columnChunk{}, b.Rows())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if v := storage.ValueAt(c, 0); (storage.NewSought("b").In(&v) != nil) != asked {
+			t.Errorf("asked for: %t, received %+v", asked, v)
+		}
 	}
 }
 
