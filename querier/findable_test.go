@@ -87,6 +87,22 @@ func TestValuesInsideMaps(t *testing.T) {
 	}
 }
 
+// TestEarlierBlocksWithoutMapsAreSkipped has a list in the resource, as most SDKs send, with and without a map in it.
+func TestEarlierBlocksWithoutMapsAreSkipped(t *testing.T) {
+	for maps := range 2 {
+		q := inEveryPlace(t, oneSpan(t, func(resource pcommon.Map, _ ptrace.Span) {
+			list := resource.PutEmptySlice("process.command_args")
+			list.AppendEmpty().SetStr("java")
+			for range maps {
+				list.AppendEmpty().SetEmptyMap().PutStr("team", "blue")
+			}
+		}))["a block of 0.6.0"]
+		if a := explained(t.Context(), t, q, `{ has("blue") }`); len(a.Traces) != maps || skippedIn(a.Plan) != 1-maps {
+			t.Errorf("%d maps: %d traces, %+v", maps, len(a.Traces), a.Plan)
+		}
+	}
+}
+
 // TestTextIsFoundAsItIsShown uses both forms in which answers show a character that was cut after two bytes.
 func TestTextIsFoundAsItIsShown(t *testing.T) {
 	for place, q := range inEveryPlace(t, oneSpan(t, func(resource pcommon.Map, s ptrace.Span) {

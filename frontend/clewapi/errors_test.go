@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/internal/engine/errorcount"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -18,6 +19,10 @@ import (
 type oneFailure struct {
 	noRollups
 	asked []time.Duration
+}
+
+func (*oneFailure) SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	return new(traceql.SearchAnswer), nil
 }
 
 func (q *oneFailure) CountErrors(_ context.Context, _ tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {

@@ -1,7 +1,6 @@
 package zipkinapi
 
 import (
-	"errors"
 	"net/http"
 	"slices"
 
@@ -13,7 +12,7 @@ import (
 )
 
 // remoteServices lists the services that a service calls, by the names in its spans. That takes a scan, so it looks
-// beyond recentWindow only if that has none, as for a weekly job.
+// beyond recentWindow only if the service has no span there, as for a weekly job.
 func (a *api) remoteServices(w http.ResponseWriter, r *http.Request) error {
 	service := r.URL.Query().Get("serviceName")
 	if service == "" {
@@ -26,13 +25,14 @@ func (a *api) remoteServices(w http.ResponseWriter, r *http.Request) error {
 	filter := q.Pipeline.Stages[0].(*traceql.Filter)
 	peers := []*traceql.Field{{Scope: traceql.ScopeSpan, Name: "service.peer.name"}, {Scope: traceql.ScopeSpan, Name: "peer.service"}}
 	start, end := a.recent()
-	list, c, err := a.listValues(r, start, end, filter, peers...)
-	if err == nil && len(list) == 0 {
-		list, c, err = a.listValues(r, 0, end, filter, peers...)
-		if errors.As(err, new(*traceql.RequestError)) { // a limit has refused so long a scan
-			err = nil
-		}
+	names, _, err := a.listValues(r, start, end, filter, &traceql.Field{Intrinsic: traceql.SpanName})
+	if err != nil {
+		return err
 	}
+	if len(names) == 0 {
+		start = 0
+	}
+	list, c, err := a.listValues(r, start, end, filter, peers...)
 	if err != nil {
 		return err
 	}

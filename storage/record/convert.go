@@ -168,19 +168,13 @@ func (c *Converter) writeSpan(r *sent, id trace.ID, kind Kind) {
 	var parent trace.SpanID
 	copy(parent[:], r.spanID)
 	at := inNanoseconds(r.timeOr(c.now), c.now)
-	when := instant{id, parent, at}
-	given := cmp.Or(r.time, r.observed)
-	if given == 0 {
-		when.time = 0
-	}
-	if inWrongUnit(given) || given != 0 && given != at {
+	own := c.ids.next(instantOf(id, parent, at), r.body)
+	if given := cmp.Or(r.time, r.observed); inWrongUnit(given) || given != 0 && given != at {
 		c.notes.WrongTimes = append(c.notes.WrongTimes, given)
 	}
 
 	b := appendField(c.out, spanTraceID, id[:])
-	var own trace.SpanID // it is set once the event is written
 	b = appendField(b, spanID, own[:])
-	ownAt := len(b) - len(own)
 	if !parent.IsZero() {
 		b = appendField(b, spanParent, parent[:])
 	}
@@ -189,10 +183,7 @@ func (c *Converter) writeSpan(r *sent, id trace.ID, kind Kind) {
 	b = appendTime(b, spanStart, at)
 	b = appendTime(b, spanEnd, at)
 	b, event := open(b, spanEvents)
-	b = appendEvent(b, r, kind, at)
-	own = c.ids.next(when, b[event:])
-	copy(b[ownAt:], own[:])
-	b = trace.CloseField(b, event)
+	b = trace.CloseField(appendEvent(b, r, kind, at), event)
 	if kind == Exception {
 		b = appendField(b, spanStatus, statusError)
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -62,7 +64,6 @@ type Record struct {
 	id       trace.SpanID // orders the records of one time
 	stored   Kind         // the name of its span
 	severity uint64
-	hasBody  bool
 	source   *source
 }
 
@@ -78,8 +79,10 @@ func List(stored *trace.Trace) []Record {
 		sources[i] = sourceOf(&stored.Resources[i])
 	}
 	var read sent
+	seen := copies{}
 	for _, scope := range stored.Scopes {
 		logger := string(field(field(scope.Raw, 1), 1))
+		resource := xxhash.Sum64(stored.Resources[scope.Resource].Raw)
 		for i := scope.First; i < scope.End; i++ {
 			s := &stored.Spans[i]
 			event := field(s.Raw, spanEvents)
@@ -89,14 +92,16 @@ func List(stored *trace.Trace) []Record {
 			r := Record{Span: s.Parent, Time: s.Start, Service: sources[scope.Resource].service, Scope: logger, Event: event,
 				id: s.ID, stored: Kind(s.Name()), source: &sources[scope.Resource]}
 			r.Kind = read.readStored(&r)
-			r.severity, r.hasBody = read.severity, len(read.body) > 0
-			list = append(list, r)
+			r.severity = read.severity
+			if len(read.body) == 0 || !seen.isCopy(stored.ID, &r, resource) {
+				list = append(list, r)
+			}
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Record) int {
 		return cmp.Or(cmp.Compare(a.Time, b.Time), slices.Compare(a.id[:], b.id[:]))
 	})
-	return withoutCopies(list)
+	return list
 }
 
 // Describe names a tenant for people. A companion appears as the log records of its tenant, so that nobody takes it

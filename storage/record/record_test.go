@@ -121,7 +121,7 @@ func TestRecordsThatAreSentAgain(t *testing.T) {
 		{"another order", 1000, []string{"ab", "ba"}, "ab"},
 		{"a repeated line", 1000, []string{"abb", "bb"}, "abb"},
 		{"different lines", 1000, []string{"a", "b"}, "ab"},
-		{"no time", 0, []string{"abb", "abb", "c"}, "abbc"},
+		{"no time, which may be a line that is logged again", 0, []string{"ab", "ab"}, "aabb"},
 	} {
 		var requests [][]byte
 		for _, lines := range append([]string{""}, c.requests...) { // the first arrives at time 0
@@ -145,14 +145,34 @@ func TestRecordsThatAreSentAgain(t *testing.T) {
 	}
 }
 
-// TestRedactedLinesStayApart makes two stored lines equal, as a redaction does.
-func TestRedactedLinesStayApart(t *testing.T) {
-	spans, _, err := new(Converter).Convert(request(t, warning("user ann"), warning("user bob")), Selection{}, 1)
-	if err != nil {
-		t.Fatal(err)
+// TestDifferentLinesStayApart changes two stored lines of one request, so that they could be taken for copies. Another
+// request has a third line of their time.
+func TestDifferentLinesStayApart(t *testing.T) {
+	convert := func(fill ...func(plog.LogRecord)) []byte {
+		spans, _, err := new(Converter).Convert(request(t, fill...), Selection{}, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return spans
 	}
-	if list := listOf(t, bytes.ReplaceAll(spans, []byte("bob"), []byte("ann"))); len(list) != 2 {
-		t.Errorf("%d records, want 2", len(list))
+	login := func(user string) func(plog.LogRecord) {
+		return func(r plog.LogRecord) {
+			warning("login failed")(r)
+			r.Attributes().PutStr("user", user)
+		}
+	}
+	replace := func(spans []byte, from, to string) []byte { return bytes.ReplaceAll(spans, []byte(from), []byte(to)) }
+	repeated := convert(warning("again"), warning("again"))
+	ids := listOf(t, repeated)
+	for name, spans := range map[string][]byte{
+		"a redacted attribute": replace(convert(login("ann"), login("bob")), "bob", "ann"),
+		"a dropped member":     replace(convert(warning(`{"user":"ann"}`), warning(`{"user":"bob"}`)), "bob", "ann"),
+		"a redacted body":      replace(replace(convert(warning("ann"), warning("bob")), "bob", "ann"), "log.body", "log.gone"),
+		"the IDs of 0.6.0":     replace(repeated, string(ids[1].id[4:]), string(ids[0].id[4:])),
+	} {
+		if list := listOf(t, spans, convert(warning("other"))); len(list) != 3 {
+			t.Errorf("%s: %d records, want 3", name, len(list))
+		}
 	}
 }
 

@@ -159,11 +159,14 @@ func (j *job) readPage(ctx context.Context, side int, s *sample, page []listedTr
 
 // blamedFor returns the index of the largest trace of a page, if an error may be due to its size, and otherwise -1.
 func blamedFor(err error, page []listedTrace) int {
-	if !traceql.IsMemoryError(err) && !errors.As(err, new(*memory.FullError)) {
+	least := minTraceSpans
+	if errors.As(err, new(*memory.FullError)) { // other queries may have taken the memory
+		least = pageSpans / 2
+	} else if !traceql.IsMemoryError(err) {
 		return -1
 	}
 	largest := slices.MaxFunc(page, func(a, b listedTrace) int { return cmp.Compare(a.spans, b.spans) })
-	if largest.spans < minTraceSpans {
+	if largest.spans < least {
 		return -1
 	}
 	return slices.IndexFunc(page, func(t listedTrace) bool { return t.id == largest.id })
@@ -235,7 +238,7 @@ func (j *job) identifyRequests(ctx context.Context, s *sample, page []listedTrac
 	if len(ids) == 0 {
 		return nil
 	}
-	changed := spans.Selection{Query: s.Spans.String() + requestFields, Within: s.within(), Sample: spans.ByID(ids), Page: len(ids), SpansOfTrace: j.traceSpans}
+	changed := spans.Selection{Query: s.Spans.String() + requestFields, Within: s.within(), Sample: spans.ByID(ids), Page: len(ids), SpansOfTrace: maxTraceSpans}
 	return j.each(ctx, &changed, func(_ context.Context, selected *traceql.SearchAnswer) error {
 		for _, m := range selected.Traces {
 			if at, ok := slices.BinarySearchFunc(page, m.ID, compareIDs); ok {

@@ -20,7 +20,7 @@ import (
 const (
 	// maxTraceSpans is the size of the largest trace that is read. A page must hold a whole trace.
 	maxTraceSpans = 100_000
-	// minTraceSpans is the size below which a trace is not left out for want of memory. Other queries have taken that.
+	// minTraceSpans is the size below which a trace is not left out for want of memory.
 	minTraceSpans = 1000
 	// probeShare is the share of all traces that the first search looks at, to learn how many match.
 	probeShare = 1.0 / 64

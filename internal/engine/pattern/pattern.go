@@ -99,6 +99,7 @@ func (w *cancelableText) ReadRune() (r rune, size int, err error) {
 
 // Compile compiles a regular expression that must match a whole string. `.` also matches a line break.
 func Compile(text string) (*Pattern, error) {
+	text = validtext.Regexp(text)
 	re, err := syntax.Parse(text, syntax.Perl|syntax.DotNL)
 	if err != nil {
 		return nil, err

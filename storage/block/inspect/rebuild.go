@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strconv"
 
@@ -47,7 +48,16 @@ func RebuildIndex(ctx context.Context, objects object.Objects, meta *meta.Meta) 
 	if err != nil {
 		return index.Append(nil, sections), fmt.Errorf("rebuild the index of block %s: %w, and the old index does not have them: %w", meta.Block, ErrRemovedLost, err)
 	}
-	return index.Append(nil, index.WithRemoved(sections, removed)), nil
+	return asWritten(index.WithRemoved(sections, removed), meta), nil
+}
+
+// asWritten returns an index object. It has no SectionMapValues if the block's checksum shows that the original had none.
+func asWritten(sections []index.Packed, m *meta.Meta) []byte {
+	earlier := index.Append(nil, slices.DeleteFunc(slices.Clone(sections), func(s index.Packed) bool { return s.ID == index.SectionMapValues }))
+	if o, _ := m.Object(object.Index); o.CRC == crc32.Checksum(earlier, object.Castagnoli) {
+		return earlier
+	}
+	return index.Append(nil, sections)
 }
 
 // removed reads the rollups of removed rows from the block's index, if the footer says that it has some.

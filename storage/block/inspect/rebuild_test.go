@@ -32,7 +32,7 @@ func TestRebuildKept(t *testing.T) {
 		}
 		got, want := formattest.RawIndex(t, rebuilt(t, objects, m)), formattest.RawIndex(t, objects[object.Index])
 		for id := index.SectionTables; id <= index.LastSection; id++ {
-			differs := m.Format < meta.FormatVersion() && (want[id] == nil || index.CountedSections.Has(id)) || id == index.SectionMapValues
+			differs := m.Format < meta.FormatVersion() && (want[id] == nil || index.CountedSections.Has(id))
 			if id.Known() && !differs && !bytes.Equal(got[id], want[id]) && (id != index.SectionTraces || !sameTraces(&got, &want)) {
 				t.Errorf("%s: section %s differs", dir, id)
 			}

@@ -8,9 +8,11 @@ import (
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/valuefilter"
 )
 
@@ -71,6 +73,11 @@ func (b *Block) matchValues(ctx context.Context, w *valuefilter.Wanted) (*valuef
 	if err != nil {
 		return nil, err
 	}
+	if w.InMaps() && SectionOf(h, index.SectionMapValues) == nil {
+		if may, err := b.mayHaveMaps(ctx); may || err != nil {
+			return nil, err
+		}
+	}
 	var filters []valuefilter.Filter
 	for _, f := range b.filterReaders(h, w) {
 		if err := f.read(ctx); err != nil {
@@ -84,6 +91,31 @@ func (b *Block) matchValues(ctx context.Context, w *valuefilter.Wanted) (*valuef
 	return w.Match(filters...)
 }
 
+// mayHaveMaps is for a block that has no filter for the values inside maps. Its index has the resources and scopes
+// themselves. Of other attributes it has only the type, which maps share with arrays.
+func (b *Block) mayHaveMaps(ctx context.Context) (may bool, err error) {
+	x, err := b.Index(ctx)
+	if err != nil {
+		return false, err
+	}
+	look := func(typ columns.ValueType, bits uint64, val []byte) {
+		may = may || typ == columns.Any && hasMap(columns.ValueOf(typ, bits, val))
+	}
+	for _, r := range x.Tables.Resources {
+		columns.EachValueOnWire(storage.OfResource, r.Raw, look)
+	}
+	for _, scope := range x.Tables.Scopes {
+		columns.EachValueOnWire(storage.OfScope, scope, look)
+	}
+	return may || slices.ContainsFunc(x.Names, func(n index.AttrName) bool {
+		return n.Type == columns.Any && n.Scope != index.ScopeResource && n.Scope != index.ScopeInstrumentation
+	}), nil
+}
+
+func hasMap(v storage.Value) bool {
+	return v.Type == storage.Map || slices.ContainsFunc(v.List, hasMap)
+}
+
 // filterReader reads some pieces of a block's value filter.
 type filterReader struct {
 	valuefilter.Layout
@@ -93,14 +125,13 @@ type filterReader struct {
 	pieces  []*valuefilter.Piece
 }
 
-// filterReaders returns a reader for each filter that w needs, or nil if the index lacks one. A block without
-// SectionMapValues may have any value inside a map.
+// filterReaders returns a reader for each filter that w needs and the index has.
 func (b *Block) filterReaders(h *index.Header, w *valuefilter.Wanted) []*filterReader {
 	plain, inMaps := SectionOf(h, index.SectionValues), SectionOf(h, index.SectionMapValues)
 	switch {
-	case plain == nil || w.InMaps() && inMaps == nil:
+	case plain == nil:
 		return nil
-	case w.InMaps() && inMaps.Length > 0:
+	case w.InMaps() && inMaps != nil && inMaps.Length > 0:
 		return []*filterReader{b.filterReader(plain, w), b.filterReader(inMaps, w)}
 	}
 	return []*filterReader{b.filterReader(plain, w)}
