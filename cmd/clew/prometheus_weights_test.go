@@ -57,7 +57,7 @@ func TestPromQLOfSampledSpans(t *testing.T) {
 			} {
 				r := promv1.Range{Start: begin.Add(time.Hour), End: begin.Add(4 * time.Hour), Step: time.Hour}
 				got, warnings, infos, err := client.QueryRange(t.Context(), query, r)
-				if err != nil || slices.Contains(warnings, promeval.UnweightedWarning) == weighted || slices.Contains(infos, promeval.EstimatesInfo) != weighted {
+				if err != nil || len(warnings) > 0 || slices.Contains(infos, promeval.EstimatesInfo) != weighted {
 					t.Fatalf("%s, weighted: %v: %v, %q, %q", query, weighted, err, warnings, infos)
 				}
 				want, err := bruteForce.Range(t.Context(), tenant.Single, query, r.Start, r.End, r.Step)

@@ -29,6 +29,10 @@ var intendedBreaks = map[string]string{
 	"key compactor.upgrade_rate_bytes":         "old blocks, which queries must scan, are rewritten in hours instead of days",
 	"key querier.names_lookback":               "a service is listed as long as it has stored spans",
 	"key frontend.zipkin_cors_allowed_origins": "the pages of other sites can no longer read all traces",
+
+	"key limits.metrics.weighted":               "an SLO behind a sampler no longer pages although it is met",
+	"metric clew_remote_write_unweighted_spans": "weights count by default, so there is nothing to warn of",
+	"metric clew_ruler_unweighted_rules":        "weights count by default, so there is nothing to warn of",
 }
 
 // intendedDifferences has the differences that TestRecordedAnswers allows, including new fields and headers.

@@ -105,7 +105,7 @@ func TestDependencies(t *testing.T) {
 	}
 }
 
-// Both kinds of links count stored spans, unless the tenant has limits.metrics.weighted.
+// Both kinds of links count weights, unless the tenant has turned limits.metrics.weighted off.
 func TestWeightedDependencies(t *testing.T) {
 	td := ptrace.NewTraces()
 	for i, service := range []string{"shop", "stock"} {

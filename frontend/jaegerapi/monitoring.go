@@ -153,7 +153,7 @@ func (e encoder) monitored(what *monitored, q *monitorRequest, list []monitoredS
 		name, help = what.operationName, help+" and operation"
 	}
 	if q.weighted {
-		help += "; estimated from the weights of sampled spans (limits.metrics.weighted)"
+		help += "; sampled spans count by their weights"
 	}
 	for _, note := range notes {
 		if note != "" {

@@ -139,7 +139,7 @@ func TestMonitoring(t *testing.T) {
 					if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != 200 {
 						t.Fatalf("%s: %d %s", route, w.Code, w.Body)
 					}
-					if len(got.Metrics) != series || got.Type != "GAUGE" || strings.Contains(got.Help, "estimated") != c.weighted {
+					if len(got.Metrics) != series || got.Type != "GAUGE" || strings.Contains(got.Help, "weights") != c.weighted {
 						t.Fatalf("%s of %s: %d series, want %d; %s", route, service, len(got.Metrics), series, got.Help)
 					}
 					for _, m := range got.Metrics {

@@ -48,9 +48,7 @@ type counter struct {
 	// masked has the results of labelValue, because every round reads the same names.
 	masked      map[string]string
 	maskedBytes int
-	// unweighted is the number of sampled spans in the newest minutes, if they were counted without weights.
-	unweighted float64
-	restUntil  time.Time // no check of the days begins earlier
+	restUntil   time.Time // no check of the days begins earlier
 }
 
 // query runs one rollup request. gap is the reason why the answer is incomplete, if it is.
@@ -156,12 +154,6 @@ func (c *counter) advance(ctx context.Context, to rollups.Minute, acceptGap bool
 	}
 	if to > last {
 		c.extend(to, fresh...)
-		c.unweighted = 0
-		for _, t := range fresh {
-			if t.subject == rollups.Operations && !c.options.has(withWeights) {
-				c.unweighted += t.sampled
-			}
-		}
 	}
 	return gap, nil
 }
@@ -179,7 +171,6 @@ func (c *counter) skipIfUnchanged(ctx context.Context, to rollups.Minute) bool {
 	}
 	if to > c.edges[0] {
 		c.extend(to)
-		c.unweighted = 0
 	}
 	return true
 }

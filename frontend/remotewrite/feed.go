@@ -23,8 +23,6 @@ const (
 	freshFor = 10 * time.Minute
 	// recountInterval is how often all tiers are counted again, also for an idle tenant.
 	recountInterval = time.Hour
-	// warningInterval is how often a warning about a lasting condition is repeated.
-	warningInterval = 24 * time.Hour
 )
 
 // feed is the remote write of one tenant to one target, while this process owns the tenant.
@@ -42,8 +40,6 @@ type feed struct {
 	recounted   time.Time // when all tiers were last counted
 	wasIdle     bool      // idle() in the last round
 	overflowing bool
-	// warnedUnweighted is when the warning about sampled spans was last logged.
-	warnedUnweighted time.Time
 
 	// Sample times, in milliseconds.
 	savedAt        int64 // of the stored state
@@ -358,7 +354,7 @@ func (f *feed) retryStore(ctx context.Context, write func() error) error {
 	}
 }
 
-// report updates the gauges, and warns when calls begin to overflow or sampled spans count without weights.
+// report updates the gauges, and warns when calls begin to overflow.
 func (f *feed) report() {
 	m, name, id := f.w.m, f.to.name, string(f.tenant)
 	var calls float64
@@ -374,14 +370,9 @@ func (f *feed) report() {
 	m.reached.WithLabelValues(name, id).Set(float64(f.at)/1e3 + f.w.cfg.Delay.Seconds())
 	m.series.WithLabelValues(name, id).Set(float64(f.series))
 	m.overflow.WithLabelValues(name, id).Set(calls)
-	m.unweighted.WithLabelValues(name, id).Set(f.unweighted)
 	if calls > 0 && !f.overflowing {
 		f.log.Warn(`too many series; some calls are counted in the series with metric_overflow="true": raise max_series, leave out name_label, or use fewer and shorter operations and attributes`,
 			"series", f.series, "max_series", f.to.client.Load().MaxSeries, "service", valueOf(most.labels, "service"))
 	}
 	f.overflowing = calls > 0 || f.overflowing && most != nil
-	if f.unweighted > 0 && time.Since(f.warnedUnweighted) >= warningInterval {
-		f.log.Warn("remote write counts each sampled span once, so rates are too low and error shares may be wrong: set limits.metrics.weighted to count their weights", "sampled_spans", f.unweighted)
-		f.warnedUnweighted = time.Now()
-	}
 }

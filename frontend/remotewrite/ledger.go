@@ -122,8 +122,7 @@ type table struct {
 	subject  rollups.Subject
 	of       map[*entry]*counters
 	complete bool
-	outdated bool    // see storage.Completeness
-	sampled  float64 // see rollups.Point
+	outdated bool // see storage.Completeness
 	// serial is ledger.serial when the table was read. The calls of newer entries are under an overflow.
 	serial int
 	// unread, if not nil, reports whether calls of an entry may be under an overflow for another reason.

@@ -143,16 +143,12 @@ func TestWeights(t *testing.T) {
 				want += counts
 				time.Sleep(time.Minute)
 			}
-			if unweighted := p.metric("unweighted_spans"); (unweighted == 1) != (counts == 1) {
-				t.Errorf("%v spans are reported as unweighted while each counts %v", unweighted, counts)
-			}
 			time.Sleep(settling)
 			w.wantAbout(want, calls)
 			w.wantAbout(want, promnames.MetricRequests)
 			w.wantAbout(want, `latency_count`)
 		}
 		traffic(10.0/3, 1)
-		w.wantLogged(1, "limits.metrics.weighted")
 
 		w.limits.Store(weighted())
 		traffic(10.0/3, 10.0/3)

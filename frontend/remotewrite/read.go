@@ -97,7 +97,6 @@ func (c *counter) readHalves(ctx context.Context, s rollups.Subject, from, to, s
 	for e, second := range out[1].of {
 		both.countersOf(e).add(second)
 	}
-	both.sampled += out[1].sampled
 	both.outdated = both.outdated || out[1].outdated
 	first, second := both.unread, out[1].unread
 	both.complete, both.unread = gap == nil, func(e *entry) bool { return first(e) || second(e) }
@@ -285,7 +284,6 @@ func (r *reading) enter(series []rollups.Series, labelsOf func(*rollups.Key) []l
 			p := &series[i].Points[j]
 			t := r.tableOf(p)
 			t.countersOf(e).addPoint(p, r.options.has(withNative))
-			t.sampled += p.Sampled
 		}
 	}
 }

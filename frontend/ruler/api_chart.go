@@ -16,7 +16,6 @@ import (
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/frontend/ruler/stored"
 	"github.com/clewtrace/clew/internal/engine/datum"
-	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -131,9 +130,6 @@ func (e *evaluator) alertChart(ctx context.Context, id tenant.ID, rule *rulefile
 	}
 	if missing.String() != "" {
 		out.Warnings = append(out.Warnings, "the chart is incomplete: "+missing.String())
-	}
-	if missing.unweighted.Load() {
-		out.Warnings = append(out.Warnings, promeval.UnweightedWarning)
 	}
 	return out, nil
 }

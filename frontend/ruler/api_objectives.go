@@ -10,7 +10,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/ruler/objective"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
-	"github.com/clewtrace/clew/internal/engine/promeval"
 )
 
 type objectiveJSON struct {
@@ -86,9 +85,7 @@ func (v *view) objective(o *rulefile.Objective) objectiveJSON {
 	}
 	total := v.window(o, l, o.Window)
 	out.Until, out.Total, out.BudgetLeft = l.To.Time().UTC(), &total, new(1-total.BurnRate)
-	if out.Weighted = l.Weighted != nil; l.Unweighted(o.Window) {
-		out.Warnings = append(out.Warnings, promeval.UnweightedWarning)
-	}
+	out.Weighted = l.Weighted != nil
 	for _, w := range o.Windows() {
 		out.Windows = append(out.Windows, v.window(o, l, w))
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/frontend/ruler/stored"
-	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -149,9 +148,6 @@ func (v *view) addState(e *entryJSON, key string) {
 		state = "failing"
 	}
 	e.State = worse(e.State, state)
-	if rs.Unweighted && e.Objective == nil {
-		e.Warnings = append(slices.Clip(e.Warnings), promeval.UnweightedWarning)
-	}
 	for _, a := range rs.Alerts {
 		episode := a.episode(e.Name)
 		episode.Measured = measuredBy(e.Stored, a.Value)

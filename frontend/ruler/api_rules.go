@@ -35,7 +35,7 @@ type ruleJSON struct {
 	Labels         labels.Labels `json:"labels"`
 	Health         string        `json:"health"`
 	LastError      string        `json:"lastError,omitempty"`
-	Warnings       []string      `json:"warnings,omitempty"` // Clew's addition: what promeval.Check finds, names without calls, and sampling
+	Warnings       []string      `json:"warnings,omitempty"` // Clew's addition: what promeval.Check finds, and names without calls
 	EvaluationTime float64       `json:"evaluationTime"`
 	LastEvaluation time.Time     `json:"lastEvaluation"`
 	*alertingJSON                // nil for a recording rule
@@ -79,9 +79,6 @@ func (v *view) add(g *groupJSON, key, formerNames string, rule *ruleJSON) {
 		rule.Health = "unknown"
 	} else if rs.Error != "" {
 		rule.Health = "err"
-	}
-	if rs.Unweighted {
-		rule.Warnings = append(slices.Clip(rule.Warnings), promeval.UnweightedWarning)
 	}
 	if !v.limited { // the duration would reveal the size of redacted attributes
 		rule.EvaluationTime, rule.failing = rs.Took.Seconds(), rs.Failing

@@ -33,11 +33,6 @@ func burnRules(o *rulefile.Objective) (out []burnRule) {
 func (b burnRule) key() string   { return fmt.Sprintf("objective %q %t", b.Name, b.fast) }
 func (b burnRule) group() string { return "objective " + b.Name }
 
-func (b burnRule) longestWindow() time.Duration {
-	burns := b.Burns(b.fast)
-	return burns[len(burns)-1].Long
-}
-
 func (b burnRule) name() string {
 	if b.fast {
 		return "ErrorBudgetBurningFast"
@@ -105,10 +100,7 @@ func (b burnRule) alert(l *objective.Ledger, burn objective.Burn, long, short ob
 			long.Bad(), long.Calls, model.Duration(burn.Long), long.Errors, long.Slow, short.Bad(), short.Calls, model.Duration(burn.Short),
 			b.Target*100, model.Duration(b.Window), 100*max(0, b.BudgetLeft(l.Count(l.To, b.Window)))),
 	}
-	switch {
-	case l.Unweighted(burn.Long):
-		a.Annotations["description"] += " Some of the calls were sampled and count only once, which can distort these numbers."
-	case long.Calls >= long.Stored+0.5:
+	if long.Calls >= long.Stored+0.5 {
 		a.Annotations["description"] += fmt.Sprintf(" The numbers are estimates from %.0f stored spans.", long.Stored)
 	}
 	failed, slow := badCalls(b.Objective, l, long, ui)

@@ -120,9 +120,8 @@ func (e *evaluator) instant(ctx context.Context, id tenant.ID, text string, at t
 		return nil, reasonOf(ctx, err)
 	}
 	recordGap(ctx, describeGap(&res.Completeness))
-	recordSampled(ctx, res.Sampled)
 	for _, w := range res.Warnings {
-		if w != promeval.UnweightedWarning && e.ruler.logLimit.Allow(string(id)+w) {
+		if e.ruler.logLimit.Allow(string(id) + w) {
 			e.ruler.o.Logger.Warn("the query of a rule has a warning", "tenant", id, "query", text, "warning", w)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 
 	"github.com/clewtrace/clew/storage"
 )
@@ -14,8 +13,6 @@ import (
 type gaps struct {
 	mu    sync.Mutex
 	first string
-	// unweighted is set if sampled spans were counted without their weights. No data is missing then.
-	unweighted atomic.Bool
 }
 
 type gapsKey struct{}
@@ -36,13 +33,6 @@ func recordGap(ctx context.Context, lacks string) {
 		if g.first == "" {
 			g.first = lacks
 		}
-	}
-}
-
-// recordSampled records whether a result counts sampled spans without their weights.
-func recordSampled(ctx context.Context, sampled bool) {
-	if g, ok := ctx.Value(gapsKey{}).(*gaps); ok && sampled {
-		g.unweighted.Store(true)
 	}
 }
 

@@ -50,7 +50,6 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		}
 		ctx, missing := withGaps(withRenameReport(ctx))
 		v, out.err = w.own.of(rule).at(ctx, w.id, rule, at)
-		out.unweighted = missing.unweighted.Load() || rule.TraceQL != nil && w.countsSampledOnce(rule.TraceQL)
 		switch {
 		case out.err != nil:
 		case missing.String() != "":
@@ -69,9 +68,6 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		}
 	}); !ok {
 		return true
-	}
-	if out.unweighted {
-		w.warnUnweighted("rule", rule.Name)
 	}
 	good := w.enter(out)
 	if rule.Alerting || w.o.Record == nil {

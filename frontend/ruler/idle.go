@@ -21,7 +21,7 @@ const (
 	idleSaveInterval, idleObjectivesSaveInterval = 10 * time.Minute, 3 * time.Minute
 )
 
-// watchIdle keeps w.idle and w.sampled up to date until ctx ends.
+// watchIdle keeps w.idle up to date until ctx ends.
 func (w *worker) watchIdle(ctx context.Context) {
 	const window = rollups.Minute(idleAfter / time.Minute)
 	for {
@@ -29,9 +29,6 @@ func (w *worker) watchIdle(ctx context.Context) {
 			to := rollups.Of(time.Now().Add(-w.cfg.QueryOffset))
 			a, err := w.o.Querier.Rollups(ctx, w.id, &rollups.Request{Subject: rollups.Operations, From: to - window, To: to, Step: uint32(window)})
 			w.idle.Store(err == nil && len(a.Series) == 0 && a.Completeness.Complete())
-			if err == nil {
-				w.sampled.Store(len(a.Series) > 0 && a.Series[0].Total().Sampled > 0)
-			}
 		})
 		// Queries at the same moment share one read of the manifest, and most rules are due at this one.
 		if !wait.Sleep(ctx, time.Until(floor(time.Now().Add(-w.cfg.QueryOffset), time.Minute).Add(time.Minute+w.cfg.QueryOffset))) {

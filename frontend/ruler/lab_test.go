@@ -324,17 +324,17 @@ func (r *receiver) firing() (out []alertmanager.Alert) {
 // lab is processes that share spans, a store and an Alertmanager, in a bubble. Its clock begins at midnight.
 type lab struct {
 	*testing.T
-	cfg      Config
-	many     bool
-	cluster  bool     // rulers notify each other
-	weighted bool     // for the next start
-	patterns []string // for the next start
-	jaegerUI bool
-	began    time.Time
-	spans    *spans
-	store    *backendtest.Memory
-	receiver *receiver
-	webhook  *webhook
+	cfg        Config
+	many       bool
+	cluster    bool     // rulers notify each other
+	unweighted bool     // for the next start
+	patterns   []string // for the next start
+	jaegerUI   bool
+	began      time.Time
+	spans      *spans
+	store      *backendtest.Memory
+	receiver   *receiver
+	webhook    *webhook
 	// transport takes the requests to receivers.
 	transport http.RoundTripper
 	// events may be nil. notifiesIncidents is limits.findings.notify.
@@ -366,7 +366,9 @@ func (l *lab) write(name, text string) {
 // start runs a process until stop is called or the test ends. With owns nil it has all tenants.
 func (l *lab) start(owns func(tenant.ID) bool) (r *Ruler, stop func()) {
 	cfg := limits.DefaultConfig()
-	cfg.Metrics.Weighted = l.weighted
+	if l.unweighted {
+		cfg.Metrics.Weighted = false
+	}
 	cfg.Metrics.OperationPatterns = l.patterns
 	rules, err := derived.Compile(derived.Config{OperationPatterns: l.patterns})
 	must(l, err)

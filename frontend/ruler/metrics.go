@@ -7,7 +7,7 @@ import (
 
 type metrics struct {
 	evaluations, missed, posts, unsaved *prometheus.CounterVec
-	alerts, failing, unweighted         *prometheus.GaugeVec
+	alerts, failing                     *prometheus.GaugeVec
 	silent                              *prometheus.GaugeVec
 	seconds                             prometheus.Histogram
 	stale                               prometheus.Gauge
@@ -28,7 +28,6 @@ func newMetrics(reg prometheus.Registerer) metrics {
 		unsaved:     counter("clew_ruler_save_failures_total", "Times that the state of a tenant's alerts and SLOs could not be saved.", "tenant"),
 		alerts:      f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_alerts", Help: "Alerts of the tenants whose rules this process evaluates, by state: pending or firing."}, []string{"tenant", "state"}),
 		failing:     f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_failing_rules", Help: "Rules whose last evaluation failed or had an incomplete answer. Their alerts stay as they were."}, []string{"tenant"}),
-		unweighted:  f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_unweighted_rules", Help: "Rules and SLOs that count sampled spans once each, because limits.metrics.weighted is false."}, []string{"tenant"}),
 		silent:      f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_rules_without_calls", Help: "Rules and SLOs that name an operation, a peer or an environment that has had no calls for a long time, and SLOs that never had a call."}, []string{"tenant"}),
 		seconds:     f.NewHistogram(prometheus.HistogramOpts{Name: "clew_ruler_evaluation_seconds", Help: "Duration of one evaluation of a rule or an SLO.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 9)}),
 		stale:       f.NewGauge(prometheus.GaugeOpts{Name: "clew_ruler_files_stale", Help: "1 while rule files are invalid and the previous rules are in use."}),

@@ -44,7 +44,7 @@ func TestReviewInSlices(t *testing.T) {
 			// One call at half past each hour.
 			all := &spans{of: map[tenant.ID][]span{}}
 			add := func(at time.Time) {
-				all.of["t"] = append(all.of["t"], span{service: "shop", kind: ptrace.SpanKindServer, start: at})
+				all.of["t"] = append(all.of["t"], span{service: "shop", kind: ptrace.SpanKindServer, start: at, threshold: "8"})
 			}
 			now := time.Now()
 			for h := -31 * 24; h < 48; h++ {
@@ -57,6 +57,9 @@ func TestReviewInSlices(t *testing.T) {
 					if !s.start.Before(c.From) && s.start.Before(now) {
 						want++
 					}
+				}
+				if weighted {
+					want *= 2
 				}
 				return int(c.Calls) == want
 			}

@@ -89,14 +89,10 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 			loggedNoCalls = true
 		}
 		for _, o := range list {
-			if ledger.Unweighted(o.Window) {
-				w.warnUnweighted("objective", o.Name)
-			}
 			for _, b := range burnRules(o) {
 				out := outcome{key: b.key(), group: b.group(), name: b.name(), timing: timing{interval: time.Minute}, at: at, offset: w.cfg.QueryOffset, took: took}
 				out.found, out.err = b.evaluate(ledger, w.searchPageOf(w.id))
 				out.doubts = w.doubtsOfObjective(b, ledger, out.found)
-				out.unweighted = ledger.Unweighted(b.longestWindow())
 				good = w.enter(out) && good
 			}
 		}

@@ -34,9 +34,8 @@ type outcome struct {
 	took   time.Duration
 	found  []alert
 	// doubts says which of the alerts that were not found may not have recovered, by alert.id.
-	doubts     map[string]doubt
-	err        error
-	unweighted bool // it counted sampled spans without their weights
+	doubts map[string]doubt
+	err    error
 }
 
 // enter applies an outcome to the state, and reports whether it is a success. An error or an incomplete answer
@@ -46,7 +45,7 @@ func (w *worker) enter(o outcome) (good bool) {
 	defer w.stateMu.Unlock()
 	old := w.state.rule(o.key)
 	rs, now := old, o.at.Add(o.offset)
-	rs.Evaluated, rs.Took, rs.Error, rs.Unweighted = time.Now(), o.took, "", o.unweighted
+	rs.Evaluated, rs.Took, rs.Error = time.Now(), o.took, ""
 	if o.err == nil {
 		active, resolved := o.advance(old.Alerts, o.found, now, o.at.Sub(old.Good))
 		active, resolved = applyDoubts(o.doubts, active, resolved)

@@ -264,7 +264,7 @@ func (e *evaluator) replayAlert(ctx context.Context, id tenant.ID, rule storedRu
 	if err != nil {
 		return nil, err
 	}
-	p.noteGaps(p.known > 0, missing.String(), missing.unweighted.Load())
+	p.noteGaps(p.known > 0, missing.String())
 	p.known += skipped
 	return p, nil
 }
@@ -277,15 +277,12 @@ func asRuleError(err error) error {
 	return err
 }
 
-func (p *replay) noteGaps(timedOut bool, lacks string, unweighted bool) {
+func (p *replay) noteGaps(timedOut bool, lacks string) {
 	if timedOut {
 		p.warn("the preview covers only the most recent part of the week, because it reached ruler.stored.preview_timeout: narrow the query, or raise that timeout")
 	}
 	if lacks != "" {
 		p.warn("the preview is incomplete: %s", lacks)
-	}
-	if unweighted {
-		p.warn("%s", promeval.UnweightedWarning)
 	}
 }
 

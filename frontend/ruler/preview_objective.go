@@ -18,11 +18,10 @@ import (
 func (e *evaluator) replayObjective(ctx context.Context, id tenant.ID, o *rulefile.Objective, spansFrom, start, end time.Time) (*replay, error) {
 	from, to := rollups.Of(later(spansFrom, start.Add(-objective.LongestBurn))), rollups.Of(end)
 	calls, weighted := objective.NewReplay(from, to), e.ruler.o.Limits.Of(id).Metrics.Weighted
-	var sampled bool
 	var lacks string
 	unread, err := e.backwards(ctx, id, int(to-from), time.Minute, func(ctx context.Context, a, b int) error {
-		some, missing, err := calls.Read(ctx, e.callsOf(id, &o.Indicator), &o.Indicator, from+rollups.Minute(a), from+rollups.Minute(b), weighted)
-		sampled, lacks = sampled || some, cmp.Or(lacks, missing)
+		missing, err := calls.Read(ctx, e.callsOf(id, &o.Indicator), &o.Indicator, from+rollups.Minute(a), from+rollups.Minute(b), weighted)
+		lacks = cmp.Or(lacks, missing)
 		return err
 	})
 	if err != nil {
@@ -31,7 +30,7 @@ func (e *evaluator) replayObjective(ctx context.Context, id tenant.ID, o *rulefi
 	readFrom := (from + rollups.Minute(unread)).Time()
 	p := newReplay(start, start, end, time.Minute)
 	p.known = max(0, int(readFrom.Sub(start)/time.Minute))
-	p.noteGaps(unread > 0, lacks, sampled && !weighted)
+	p.noteGaps(unread > 0, lacks)
 	for i := p.known; i < len(p.values); i++ {
 		if c := calls.Count(rollups.Of(p.timeOf(i)), 5*time.Minute); c.Calls > 0 {
 			p.values[i] = float64(c.Bad() / c.Calls)

@@ -99,7 +99,7 @@ func TestRolesApplyToTheHistoryOfAnObjective(t *testing.T) {
 	for _, weighted := range []bool{false, true} {
 		testwait.Bubble(t, func(t *testing.T) {
 			l := newLab(t)
-			l.weighted = weighted
+			l.unweighted = !weighted
 			l.write("a.yaml", `objectives: [{service: shop, requests: true, target: 99%, faster_than: 1001us, window: 2d}]`)
 			status := failed
 			status.name = "GET /status"

@@ -7,9 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/testutil"
-
-	"github.com/clewtrace/clew/internal/engine/promeval"
+	"github.com/clewtrace/clew/frontend/ruler/objective"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -31,30 +30,21 @@ groups:
   - {record: one, expr: vector(1)}`)
 		l.calls(tenant.Single, -60, 30, 8, failed)
 		l.calls(tenant.Single, -60, 30, 3, oneIn64)
-		warnings := func(r *Ruler) int {
-			_, body := ask(l.single(), t, r, "/api/v1/rules", nil)
-			return strings.Count(body, promeval.UnweightedWarning)
-		}
 
+		l.unweighted = true
 		r, stop := l.start(nil)
-		a := l.wantFiring(3, "ErrorBudgetBurningFast PromQL TraceQL")[0]
+		l.wantFiring(3, "ErrorBudgetBurningFast PromQL TraceQL")
 		o := objectiveOf(l, r)
-		if o.Total.Calls != 660 || o.Weighted || !slices.Equal(o.Warnings, []string{promeval.UnweightedWarning}) || !strings.Contains(a.Annotations["description"], "sampled") {
-			t.Errorf("without weights: %+v, %+v, %v", o, o.Total, a.Annotations)
-		}
-		if n, gauge := warnings(r), testutil.ToFloat64(r.m.unweighted); n != 4 || gauge != 4 {
-			t.Errorf("%d rules have the warning, and the gauge is %v; want 4", n, gauge)
+		if o.Total.Calls != 660 || o.Weighted {
+			t.Errorf("without weights: %+v, %+v", o, o.Total)
 		}
 		stop()
 
-		l.weighted = true
+		l.unweighted = false
 		r, _ = l.start(nil)
 		l.wantFiring(6, "")
 		if o = objectiveOf(l, r); o.Total.Calls != 12000 || o.Total.Failed != 480 || o.Total.StoredCalls != 660 || o.Total.BurnRate != 0.8 || !o.Weighted || o.Warnings != nil {
 			t.Errorf("with weights: %+v, %+v", o, o.Total)
-		}
-		if n, gauge := warnings(r), testutil.ToFloat64(r.m.unweighted); n != 0 || gauge != 0 {
-			t.Errorf("%d rules still have the warning, and the gauge is %v", n, gauge)
 		}
 		for _, want := range []string{`{__name__="all"} 3m0s 11`, `{__name__="all"} 6m0s 200`, `{__name__="stored"} 6m0s 11`} {
 			if !slices.Contains(l.recorded, want) {
@@ -64,12 +54,33 @@ groups:
 	})
 }
 
+// An SLO counts weights from the update that finds its first sampled call, also if that lies hours back.
+func TestFirstSampledCall(t *testing.T) {
+	for _, age := range []time.Duration{time.Minute, 20 * time.Hour} {
+		now, sampled, plain := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC), oneIn64, good
+		sampled.start, plain.start = now.Add(-age), now.Add(-time.Hour)
+		src, l := &spans{of: map[tenant.ID][]span{"t": {plain}}}, &objective.Ledger{}
+		update := func() objective.Number {
+			l.ReviewNow()
+			l.Update(t.Context(), spansOf{src, "t"}, &objective.Indicator{Service: good.service}, 24*time.Hour, rollups.Of(now), true, time.Hour)
+			return l.Count(l.To, 24*time.Hour).Calls
+		}
+		if calls := update(); calls != 1 || l.Weighted != nil {
+			t.Errorf("without sampling: %v calls, and a second ledger: %+v", calls, l.Weighted)
+		}
+		src.of["t"] = append(src.of["t"], sampled)
+		if calls := update(); calls != 65 || l.Lacks(24*time.Hour) != "" {
+			t.Errorf("with a sampled call %s ago: %v calls; %s", age, calls, l.Lacks(24*time.Hour))
+		}
+	}
+}
+
 func TestMinCallsCountsStoredSpans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
 		l.write("a.yaml", "objectives: [{service: shop, target: 99%, window: 1h, min_calls: 3}]")
 		sampled := failed
-		sampled.threshold, l.weighted = "fc", true
+		sampled.threshold = "fc"
 		l.calls(tenant.Single, 0, 5, 1, sampled)
 		l.start(nil)
 		l.wantFiring(2, "")
@@ -86,11 +97,12 @@ func TestWeightsKeepTheLedger(t *testing.T) {
 		l.write("a.yaml", "objectives: [{service: shop, target: 99%}]")
 		l.calls(tenant.Single, -1200, -1190, 1, failed)
 		l.calls(tenant.Single, -600, -590, 1, oneIn64)
+		l.unweighted = true
 		_, stop := l.start(nil)
 		l.until(1)
 		stop()
 		l.spans.do(func() { l.spans.of[tenant.Single] = l.spans.of[tenant.Single][10:] })
-		l.weighted = true
+		l.unweighted = false
 		r, _ := l.start(nil)
 		l.until(3)
 		if o := objectiveOf(l, r); o.Total.Calls != 10+640 || o.Total.Failed != 10 {

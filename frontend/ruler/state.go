@@ -63,8 +63,6 @@ type ruleState struct {
 	Lapsed bool
 	// Failing is the alert about the rule itself, while it has an Error.
 	Failing []alert
-	// Unweighted is set if the last attempt counted sampled spans without their weights.
-	Unweighted bool `cbor:",omitempty"`
 }
 
 func newState() *state {

@@ -44,15 +44,12 @@ type worker struct {
 	recorder        recorder
 	feed            *notify.Feed
 	idle            atomic.Bool // see watchIdle
-	sampled         atomic.Bool // the tenant has had sampled spans in the last minutes
 	// reportedRetention is the record of the history's retention that the log knows of.
 	reportedRetention retention.Limit
 
 	stateMu    sync.Mutex
 	state      *state
 	alertBytes int64 // of state.Rules
-	// warnedUnweighted is when the warning about sampled spans was last logged.
-	warnedUnweighted time.Time
 }
 
 // work is duty.Duty.Work.
@@ -97,7 +94,6 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, saved *duty.State) error
 		r.mu.Unlock()
 		r.m.alerts.DeletePartialMatch(prometheus.Labels{"tenant": string(id)})
 		r.m.failing.DeleteLabelValues(string(id))
-		r.m.unweighted.DeleteLabelValues(string(id))
 		r.m.silent.DeleteLabelValues(string(id))
 	}()
 	wg.Go(func() { w.feed.Run(ctx) })

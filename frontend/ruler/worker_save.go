@@ -76,6 +76,5 @@ func (w *worker) measure(s *state) {
 		w.m.alerts.WithLabelValues(string(w.id), state).Set(n)
 	}
 	w.m.failing.WithLabelValues(string(w.id)).Set(failing)
-	w.m.unweighted.WithLabelValues(string(w.id)).Set(float64(w.rulesOf(w.id).countUnweighted(s)))
 	w.m.silent.WithLabelValues(string(w.id)).Set(float64(w.rulesOf(w.id).countSilent(s, &w.o.Limits.Of(w.id).Metrics)))
 }

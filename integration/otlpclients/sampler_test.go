@@ -96,7 +96,7 @@ func adjustedCount(t *testing.T, td ptrace.Traces) (sum float64) {
 func TestProbabilisticSampler(t *testing.T) {
 	const good, bad, share = 48_000, 2_000, 0.06
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	p := harness.Start(t, t.TempDir(), "--set", "limits.metrics.weighted=true", "--set", "self_tracing.enabled=false")
+	p := harness.Start(t, t.TempDir(), "--set", "self_tracing.enabled=false")
 	type truth struct{ calls, p90 float64 }
 	truths := map[string]truth{}
 	for service, through := range map[string]func(ptrace.Traces) ptrace.Traces{

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -66,7 +65,7 @@ func TestRemoteWriteOfNativeHistograms(t *testing.T) {
 	effort.Require(t, effort.Full)
 	t.Parallel()
 	prometheus, dir := harness.StartReceiver(t, "--enable-feature=native-histograms"), t.TempDir()
-	flags := []string{"--set", "self_tracing.enabled=false", "--set", "limits.metrics.weighted=true"}
+	flags := []string{"--set", "self_tracing.enabled=false"}
 	p := harness.Start(t, dir, flags...)
 	type call struct{ seconds, weight float64 }
 	var calls []call
@@ -126,10 +125,10 @@ func TestObjectiveBehindASampler(t *testing.T) {
 		}
 	}))
 	for _, want := range []struct {
-		weighted         bool
-		calls, slow      float64
-		alerts, warnings int
-	}{{false, 110, 1, 1, 1}, {true, 2000, 64, 0, 0}} {
+		weighted    bool
+		calls, slow float64
+		alerts      int
+	}{{false, 110, 1, 1}, {true, 2000, 64, 0}} {
 		p.Stop(t, syscall.SIGTERM)
 		p = harness.Start(t, dir, "--set", "self_tracing.enabled=false", "--set", "ruler.path="+rules, "--set", fmt.Sprint("limits.metrics.weighted=", want.weighted))
 		testwait.NoError(t, fmt.Sprintf("the objective is %+v", want), func() error {
@@ -145,11 +144,9 @@ func TestObjectiveBehindASampler(t *testing.T) {
 			if err := json.Unmarshal(body, &got); err != nil {
 				return err
 			}
-			_, status := harness.Get(t, "http://"+p.Tempo+"/status/tenants")
 			o := got.Data.Objectives[0]
-			if o.Total.Calls != want.calls || o.Total.Failed != 80 || o.Total.Slow != want.slow || len(o.Alerts) != want.alerts || len(o.Warnings) != want.warnings ||
-				strings.Count(string(status), "sampled spans are counted once each by rules") != want.warnings {
-				return fmt.Errorf("%s\n%s", body, status)
+			if o.Total.Calls != want.calls || o.Total.Failed != 80 || o.Total.Slow != want.slow || len(o.Alerts) != want.alerts || len(o.Warnings) > 0 {
+				return fmt.Errorf("%s", body)
 			}
 			return nil
 		})

@@ -30,9 +30,8 @@ type TenantStatus struct {
 	// These counters cover only this process, since it started.
 	ReceivedSpans int64            `json:"received_spans"`
 	ReceivedBytes int64            `json:"received_bytes"`
-	Refused       map[string]int64 `json:"refused"`            // requests, spans and queries, by metric and reason
-	Limits        json.RawMessage  `json:"limits"`             // the limits in effect
-	Warnings      []string         `json:"warnings,omitempty"` // about the rules and remote write of this process
+	Refused       map[string]int64 `json:"refused"` // requests, spans and queries, by metric and reason
+	Limits        json.RawMessage  `json:"limits"`  // the limits in effect
 }
 
 // counted maps the metrics that count refusals to their units.
@@ -41,12 +40,6 @@ var counted = map[string]string{
 	"clew_distributor_spans_rejected_total":   "spans",
 	"clew_frontend_queries_refused_total":     "queries",
 	"clew_querier_queries_limited_total":      "queries",
-}
-
-// unweightedGauges maps the gauges that are above 0 while sampled spans count without weights to what counts them.
-var unweightedGauges = map[string]string{
-	"clew_remote_write_unweighted_spans": "remote write",
-	"clew_ruler_unweighted_rules":        "rules or SLOs",
 }
 
 // count copies the per-tenant counters of this process into the status of each tenant.
@@ -58,8 +51,7 @@ func (p *Process) count(of func(tenant.ID) *TenantStatus) error {
 	for _, f := range families {
 		what := counted[f.GetName()]
 		spans, bytes := f.GetName() == "clew_distributor_spans_total", f.GetName() == "clew_distributor_bytes_total"
-		unweighted := unweightedGauges[f.GetName()]
-		if what+unweighted == "" && !spans && !bytes {
+		if what == "" && !spans && !bytes {
 			continue
 		}
 		for _, m := range f.Metric {
@@ -69,11 +61,6 @@ func (p *Process) count(of func(tenant.ID) *TenantStatus) error {
 			}
 			t, n := of(tenant.ID(label["tenant"])), int64(m.GetCounter().GetValue())
 			switch {
-			case unweighted != "":
-				if m.GetGauge().GetValue() > 0 {
-					warning := fmt.Sprintf("sampled spans are counted once each by %s: set limits.metrics.weighted to count their weights", unweighted)
-					t.Warnings = slices.Compact(append(t.Warnings, warning)) // each target has a gauge
-				}
 			case spans:
 				t.ReceivedSpans = n
 			case bytes:
@@ -128,11 +115,7 @@ func (p *Process) tenantsPage(*http.Request) (*status.View, error) {
 	_ = reads.Wait()
 	has := &status.Table{Columns: []string{"Tenant", "Received spans", "Received", "Live spans", "Memory", "Blocks", "Spans in blocks", "Size of blocks", "Oldest span in blocks"}, Empty: "No spans were pushed yet."}
 	may := &status.Table{Columns: []string{"Tenant", "Limits", "Refused"}, Empty: has.Empty}
-	warnings := &status.Table{Columns: []string{"Tenant", "Warning"}}
 	for _, t := range data {
-		for _, w := range t.Warnings {
-			warnings.Rows = append(warnings.Rows, []status.Cell{status.Code(string(t.Tenant)), status.Text(w).BadIf(true)})
-		}
 		l := p.Limits.Of(t.Tenant)
 		t.Limits = l.JSON()
 		name := status.Code(string(t.Tenant))
@@ -146,9 +129,6 @@ func (p *Process) tenantsPage(*http.Request) (*status.View, error) {
 	sections := []status.Section{
 		{Note: "Received spans and bytes are those of this process since it started.", Table: has},
 		{Title: "Limits", Note: "The effective limits that are set. Refusals are counted since this process started.", Table: may},
-	}
-	if len(warnings.Rows) > 0 {
-		sections = append(sections, status.Section{Title: "Warnings", Table: warnings})
 	}
 	return &status.View{Data: data, Sections: sections}, nil
 }

@@ -213,12 +213,12 @@ func TestSampledSpansAndFailures(t *testing.T) {
 		t.Errorf("%+v from %d spans, %v", o.Total, o.EstimatedFrom, o.Points)
 	}
 	const query = "sum(increase(traces_llm_calls_failed_total[1h])) + 10 * sum(increase(traces_llm_calls_total[1h]))"
-	if got, notes := l.promQL(query); got[""] != 21 || !strings.Contains(notes, "each is counted once") {
-		t.Errorf("unweighted: %v, %s", got, notes)
-	}
-	l.limits.Metrics.Weighted = true
 	if got, notes := l.promQL(query); got[""] != 62 || !strings.Contains(notes, "estimates") {
 		t.Errorf("weighted: %v, %s", got, notes)
+	}
+	l.limits.Metrics.Weighted = false
+	if got, notes := l.promQL(query); got[""] != 21 {
+		t.Errorf("unweighted: %v, %s", got, notes)
 	}
 }
 

@@ -41,7 +41,8 @@ type Ledger struct {
 	// the number of hours that it counts with one query.
 	Unreviewed rollups.Minute `cbor:",omitempty"`
 	Slice      uint32         `cbor:",omitempty"`
-	// Weighted, if not nil, has the same calls with their weights. The slots above always count stored spans.
+	// Weighted has the same calls with their weights. The slots above always count stored spans. It doubles the queries,
+	// so it is nil until a call is sampled.
 	Weighted *Ledger `cbor:",omitempty"`
 	// Spans is for Indicator.Requests, and counts the spans of all roles. It tells requests that have got another role
 	// from those that have expired.
@@ -130,11 +131,6 @@ func (l *Ledger) sum(from, to rollups.Minute) (sum Slot) {
 		sum.add(&l.Slots[i])
 	}
 	return sum
-}
-
-// Unweighted reports whether the latest Count of a window has sampled calls without their weights.
-func (l *Ledger) Unweighted(window time.Duration) bool {
-	return l.Weighted == nil && l.LastSampled > 0 && l.LastSampled >= start(l.To, window)
 }
 
 // Lacks describes what is missing from the Count of a window. It is empty if the count is complete.

@@ -23,14 +23,14 @@ func NewReplay(from, to rollups.Minute) *Replay {
 	return &Replay{from: from, minutes: make([]Count, to-from)}
 }
 
-// Read adds the calls of a part of the time range. sampled reports that some of them were sampled.
-func (r *Replay) Read(ctx context.Context, src Source, i *Indicator, from, to rollups.Minute, weighted bool) (sampled bool, lacks string, err error) {
+// Read adds the calls of a part of the time range.
+func (r *Replay) Read(ctx context.Context, src Source, i *Indicator, from, to rollups.Minute, weighted bool) (lacks string, err error) {
 	q := query{src, i, weighted}
 	req := q.request(from, to, 1)
 	req.Percentiles = req.Durations
 	series, lacks, err := q.calls(ctx, req)
 	if err != nil {
-		return false, "", err
+		return "", err
 	}
 	r.sums = nil
 	for _, s := range series {
@@ -38,7 +38,7 @@ func (r *Replay) Read(ctx context.Context, src Source, i *Indicator, from, to ro
 			p := &s.Points[n]
 			c := &r.minutes[p.Minute-r.from]
 			stored, _ := p.Stored()
-			c.Calls, c.Stored, sampled = c.Calls+Number(p.Calls), c.Stored+Number(stored), sampled || p.Sampled > 0
+			c.Calls, c.Stored = c.Calls+Number(p.Calls), c.Stored+Number(stored)
 			if !i.IgnoreErrors {
 				c.Errors += Number(p.Errors)
 			}
@@ -48,7 +48,7 @@ func (r *Replay) Read(ctx context.Context, src Source, i *Indicator, from, to ro
 			}
 		}
 	}
-	return sampled, lacks, nil
+	return lacks, nil
 }
 
 // Count returns the calls of a window that ends before a minute, as Ledger.Count does.

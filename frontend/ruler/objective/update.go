@@ -45,14 +45,14 @@ type query struct {
 func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window time.Duration, to rollups.Minute, weighted bool, budget time.Duration) {
 	if !weighted {
 		l.Weighted = nil
-	} else if l.Weighted == nil {
+	} else if l.lacksWeights() {
 		l.Weighted, l.Reviewed = &Ledger{}, 0 // both are recounted in full now, and at the same times from now on
 	}
 	if i.Requests && l.Spans == nil {
 		l.Spans = &Ledger{}
 	}
 	from, need := l.updateMinutes(ctx, query{src, i, false}, l, window, to)
-	if weighted {
+	if l.Weighted != nil {
 		_, again := l.updateMinutes(ctx, query{src, i, true}, l.Weighted, window, to)
 		need = max(need, again)
 	}
@@ -60,7 +60,13 @@ func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window ti
 		l.Unreviewed = l.Fine
 	}
 	l.reviewHours(ctx, src, i, from, budget)
+	if weighted && l.lacksWeights() {
+		l.Update(ctx, src, i, window, to, weighted, budget)
+	}
 }
+
+// lacksWeights reports whether sampled calls were found, and are not counted by their weights yet.
+func (l *Ledger) lacksWeights() bool { return l.Weighted == nil && l.LastSampled > 0 }
 
 // updateMinutes moves part, which is l or l.Weighted, on to a minute, and recounts the minutes that are due. It
 // returns the start of its first hour, and whether the hours need a review.

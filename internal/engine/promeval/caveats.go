@@ -10,11 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// What a result says about sampled spans. Neither makes it incomplete.
-const (
-	UnweightedWarning = "some spans were sampled, and each is counted once, so counts are too low and ratios may be skewed: set limits.metrics.weighted to true to count the spans that they stand for"
-	EstimatesInfo     = "the values are estimates: each sampled span counts for the spans that it stands for (limits.metrics.weighted)"
-)
+// EstimatesInfo is what a result says about sampled spans. It does not make the result incomplete.
+const EstimatesInfo = "the values are estimates: each sampled span counts for the spans that it stands for (limits.metrics.weighted)"
 
 var foldedInfo = fmt.Sprintf("operation=%q is the sum of the rare operations of a service that has more than %d. The counts of that service's other operations are lower bounds. To merge operations that differ by an ID, add limits.metrics.operation_patterns",
 	rollups.OtherOperations, rollups.MaxOperations)
@@ -28,7 +25,7 @@ var environmentInfos = map[string]string{
 }
 
 // essentialCaveats are those that other notes must not displace.
-var essentialCaveats = []string{UnweightedWarning, EstimatesInfo, foldedInfo, environmentInfos[derived.OtherEnvironments], environmentInfos[derived.UnknownEnvironment]}
+var essentialCaveats = []string{EstimatesInfo, foldedInfo, environmentInfos[derived.OtherEnvironments], environmentInfos[derived.UnknownEnvironment]}
 
 // caveats collects what a reader must know about the values of a query. A recording rule is evaluated when a
 // query reads it, so its caveats are also those of that query.
@@ -62,12 +59,6 @@ func (c *caveats) add(text string) {
 func (c *caveats) addTo(n Notes) Notes {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, text := range c.texts {
-		if text == UnweightedWarning {
-			n.Sampled, n.Warnings = true, append(n.Warnings, text)
-		} else {
-			n.Infos = append(n.Infos, text)
-		}
-	}
+	n.Infos = append(n.Infos, c.texts...)
 	return n
 }

@@ -322,8 +322,6 @@ func (q *query) take(ctx context.Context, p *part, r run, a *rollups.Answer) err
 func (q *query) noteSampling(sampled bool) {
 	if sampled && q.weighted {
 		q.caveats.add(EstimatesInfo)
-	} else if sampled {
-		q.caveats.add(UnweightedWarning)
 	}
 }
 

@@ -121,9 +121,6 @@ type Notes struct {
 	// it.
 	Completeness    storage.Completeness
 	Warnings, Infos []string
-	// Sampled reports that sampled spans were counted without their weights. Warnings then contains
-	// UnweightedWarning.
-	Sampled bool
 }
 
 // Result is the answer to a query. It belongs to the caller.

@@ -143,9 +143,10 @@ func (q *query) checkRange(asked time.Duration) error {
 
 // checkSpansRange applies querier.max_metrics_range to the query's whole time range, because the Source
 // sees only one part of it at a time. The idle hour and a counter's history do not count towards the
-// limit. Queries that only ask which series exist, such as listings and dashboard variables, are exempt.
+// limit. Queries that only ask which series exist, such as listings and dashboard variables, are exempt. So is a
+// scan for weights, which a user cannot leave out of the query.
 func (q *query) checkSpansRange(s *selection) error {
-	if !s.readsSpans() || s.function == present {
+	if !slices.ContainsFunc(s.parts, func(p *part) bool { return p.scansForLabels }) || s.function == present {
 		return nil
 	}
 	asked := s.times.length() - s.margins
@@ -159,7 +160,7 @@ func (q *query) checkSpansRange(s *selection) error {
 		return errorf(http.StatusBadRequest, "the metrics of language models require reading spans, which is limited to a range of %s (querier.max_metrics_range), but the query covers %s: use a shorter time range", q.maxSpansRange, asked)
 	}
 	if !slices.ContainsFunc(s.parts, func(p *part) bool { return len(p.attributes) > 0 }) {
-		return errorf(http.StatusBadRequest, "for a namespace-restricted user, weights and the labels operation and service_namespace require reading spans, which is limited to a range of %s (querier.max_metrics_range), but the query covers %s: use a shorter time range",
+		return errorf(http.StatusBadRequest, "for a namespace-restricted user, the labels operation and service_namespace require reading spans, which is limited to a range of %s (querier.max_metrics_range), but the query covers %s: use a shorter time range",
 			q.maxSpansRange, asked)
 	}
 	return errorf(http.StatusBadRequest, "the labels %s require reading spans, which is limited to a range of %s (querier.max_metrics_range), but the query covers %s: drop them with sum by (…), or use a shorter time range",

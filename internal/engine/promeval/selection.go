@@ -56,11 +56,12 @@ type part struct {
 	*metric
 	buckets []bound // the matching buckets, for a classic histogram
 	// needed and attributes are what the Source must group by: the labels that are kept or matched.
-	needed     []promnames.Label
-	by         rollups.Fields
-	attributes []int // indexes into the tenant's attributes
-	services   []string
-	scans      bool // the Source must read spans
+	needed         []promnames.Label
+	by             rollups.Fields
+	attributes     []int // indexes into the tenant's attributes
+	services       []string
+	scans          bool // the Source must read spans
+	scansForLabels bool // it must do so even without weights
 	// environment is the only one that can match, or nil.
 	environment *string
 	follower    Follower // may be nil
@@ -103,8 +104,9 @@ func (q *query) newPart(s *selection, m *metric) *part {
 			p.attributes = append(p.attributes, i)
 		}
 	}
-	view := rollups.View{By: p.by, Weighted: q.weighted}
-	p.scans = m.isOfModels() || len(p.attributes) > 0 || q.restricted && m.subject == rollups.Operations && view.UsesAttributes()
+	view, redacted := rollups.View{By: p.by}, q.restricted && m.subject == rollups.Operations
+	p.scansForLabels = m.isOfModels() || len(p.attributes) > 0 || redacted && view.UsesAttributes()
+	p.scans = p.scansForLabels || redacted && q.weighted
 	if m.bounds != nil {
 		has = append(has, boundLabel)
 		if p.buckets, _ = m.naming.selectBounds(m.bounds, s.matchers); p.buckets == nil {
@@ -193,11 +195,6 @@ func (s *selection) divisor() float64 {
 		return float64(s.minutes()*60) / s.over.Seconds()
 	}
 	return float64(s.minutes() * 60)
-}
-
-// readsSpans reports whether the Source must read spans for the selection.
-func (s *selection) readsSpans() bool {
-	return slices.ContainsFunc(s.parts, func(p *part) bool { return p.scans })
 }
 
 // labelsOf returns the kept labels of a key, without __name__ and le. ok is false if the key does not

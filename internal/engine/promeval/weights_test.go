@@ -28,8 +28,7 @@ func TestAnswersSayHowSampledSpansCount(t *testing.T) {
 			`increase(CALLS{service!="sampled"}[3m])`: false, `increase(CALLS[1m])`: false, `count(CALLS)`: false,
 		} {
 			res := instant(t, e, query, noon.Add(3*time.Minute))
-			if warns := counts && !weighted; slices.Contains(res.Warnings, UnweightedWarning) != warns || res.Sampled != warns ||
-				slices.Contains(res.Infos, EstimatesInfo) != (counts && weighted) || !res.Completeness.Complete() {
+			if len(res.Warnings) > 0 || slices.Contains(res.Infos, EstimatesInfo) != (counts && weighted) || !res.Completeness.Complete() {
 				t.Errorf("%s, weighted: %v: %+v", query, weighted, res.Notes)
 			}
 		}
@@ -58,12 +57,12 @@ func (r evaluatedRule) Select(ctx context.Context, _ bool, _ *promstorage.Select
 func TestCaveatsOfRulesReachTheQuery(t *testing.T) {
 	src := &source{calls: spansAt("a", 1)}
 	src.calls[0].weight = 4
-	rule := evaluatedRule{promstorage.NoopQuerier(), New(DefaultConfig(), Options{Source: src, SkipCheck: true})}
+	rule := evaluatedRule{promstorage.NoopQuerier(), New(DefaultConfig(), Options{Source: src, SkipCheck: true, Limits: withLimits(t, func(*limits.Config) {})})}
 	e := New(DefaultConfig(), Options{Source: src, Extra: func(context.Context, tenant.ID) promstorage.Queryable {
 		return promstorage.QueryableFunc(func(int64, int64) (promstorage.Querier, error) { return rule, nil })
 	}})
-	if res := instant(t, e, "a:b + a:b", noon); !slices.Equal(res.Warnings, []string{UnweightedWarning}) {
-		t.Errorf("%q", res.Warnings)
+	if res := instant(t, e, "a:b + a:b", noon); !slices.Equal(res.Infos, []string{EstimatesInfo}) {
+		t.Errorf("%q", res.Infos)
 	}
 }
 
@@ -88,10 +87,14 @@ func TestRestrictedUsersGetWeightedCounters(t *testing.T) {
 	if err != nil || !near(res.Value.(promql.Vector)[0].F, windowOf(src.calls, "steady", end, 5*time.Hour, true).count(), 1e-9) {
 		t.Fatal(res, err)
 	}
+	res, err = e.Instant(ctx, tenant.Single, "sum(increase("+calls+`{service="steady"}[3h]))`, end)
+	if err != nil || !near(res.Value.(promql.Vector)[0].F, windowOf(src.calls, "steady", end, 3*time.Hour, true).count(), 1e-9) {
+		t.Fatal(res, err)
+	}
 	if i := slices.IndexFunc(src.asked, func(r rollups.Request) bool { return r.Weighted && r.To-r.From > 120 }); i >= 0 {
 		t.Errorf("it asks for %+v", src.asked[i])
 	}
-	if _, err := e.Instant(ctx, tenant.Single, "sum(rate("+calls+"[3h]))", end); err == nil || !strings.Contains(err.Error(), "namespace-restricted") {
+	if _, err := e.Instant(ctx, tenant.Single, "sum by (operation) (rate("+calls+"[3h]))", end); err == nil || !strings.Contains(err.Error(), "namespace-restricted") {
 		t.Error(err)
 	}
 }

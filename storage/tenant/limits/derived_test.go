@@ -14,9 +14,9 @@ func TestRulesForOperationsAndWeights(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.File = filepath.Join(t.TempDir(), "limits.yaml")
 	if err := os.WriteFile(cfg.File, []byte(`
-a: {metrics: {operation_patterns: ["/users/{name}", "job-[a-z]+ => job"], weight_attribute: SampleRate, weighted: true}}
-b: {metrics: {operation_patterns: ["/users/{name}"], weight_attribute: " .SampleRate", weighted: true}}
-c: {metrics: {operation_patterns: ["/users/{name}"], weight_attribute: SampleRate, weight_attribute_is: probability}}
+a: {metrics: {operation_patterns: ["/users/{name}", "job-[a-z]+ => job"], weight_attribute: SampleRate}}
+b: {metrics: {operation_patterns: ["/users/{name}"], weight_attribute: " .SampleRate", weighted: false}}
+c: {metrics: {operation_patterns: ["/users/{name}"], weight_attribute: SampleRate, weight_attribute_is: probability, weighted: false}}
 d: {metrics: {weight_attribute_is: probability}}
 `), 0o600); err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ d: {metrics: {weight_attribute_is: probability}}
 	}{
 		{"a|b", "b", "a", derived.Parts{Operations: true}, true},
 		{"b|c", "b", "d", derived.Parts{Weights: true}, false},
-		{"a|d|e", "d", "d", derived.Parts{Operations: true, Weights: true}, false},
+		{"a|d|e", "d", "d", derived.Parts{Operations: true, Weights: true}, true},
 	} {
 		l := s.Of(c.tenants)
 		r, want := l.Derived(), s.Of(c.operationsOf).Derived().OperationsID()+"/"+s.Of(c.weightsOf).Derived().WeightsID()+"/1"

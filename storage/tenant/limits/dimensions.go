@@ -46,8 +46,8 @@ type Metrics struct {
 	// other services. An entry also covers the service's sidecar.
 	// A threshold and WeightAttribute take precedence. A change also applies to stored spans.
 	SamplingRatios map[string]string `yaml:"sampling_ratios"`
-	// Weighted makes PromQL series, SLOs, recording rules and remote write count each sampled span
-	// for the number of spans that it stands for. Otherwise they count stored spans.
+	// Weighted makes PromQL series, SLOs, rules and remote write count each sampled span for the number of
+	// spans that it stands for. With false they count stored spans.
 	Weighted bool `yaml:"weighted"`
 	// EnvironmentAttribute is the resource attribute that names a span's environment, such as
 	// k8s.cluster.name. Empty means deployment.environment.name, or else deployment.environment.
@@ -159,9 +159,9 @@ func AttributeLabel(key string) string {
 	}, key)
 }
 
-// shared keeps only the attributes, metric names and weighting that o also has.
+// shared keeps only the attributes and metric names that o also has. Weights count unless both have turned them off.
 func (m *Metrics) shared(o *Metrics) {
-	m.CollectorNames, m.Weighted = m.CollectorNames && o.CollectorNames, m.Weighted && o.Weighted
+	m.CollectorNames, m.Weighted = m.CollectorNames && o.CollectorNames, m.Weighted || o.Weighted
 	m.Attributes = slices.DeleteFunc(slices.Clone(m.Attributes), func(a string) bool { return !slices.Contains(o.Attributes, a) })
 	m.Roles = slices.DeleteFunc(slices.Clone(m.Roles), func(r string) bool { return !slices.Contains(o.Roles, r) })
 	m.Outcomes = slices.DeleteFunc(slices.Clone(m.Outcomes), func(r string) bool { return !slices.Contains(o.Outcomes, r) })

@@ -132,7 +132,7 @@ type Config struct {
 
 // DefaultConfig limits nothing, and looks for changes every 10 s.
 func DefaultConfig() Config {
-	return Config{Reload: 10 * time.Second, Ingest: Ingest{RateStrategy: "local"}, Metrics: Metrics{WeightAttributeIs: derived.OneInN},
+	return Config{Reload: 10 * time.Second, Ingest: Ingest{RateStrategy: "local"}, Metrics: Metrics{WeightAttributeIs: derived.OneInN, Weighted: true},
 		Findings: DefaultFindings(), Logs: Logs{Mode: "auto", MinSeverity: "warn"}}
 }
 
