@@ -25,7 +25,7 @@ campaigns() {
   $1 fuzz 'every fuzzer for one minute' \
     'integration/fuzz.sh 60s'
   $1 oracles 'queries against brute force' \
-    'go test -count 1 -timeout 180m -v -run "Oracle|Failing" ./querier ./internal/engine/... ./frontend/dispatch'
+    'go test -count 1 -timeout 180m -v -run "Oracle|Failing" ./querier ./internal/engine/... ./frontend/dispatch ./frontend/ruler'
   $1 retention 'retention rules against brute force' \
     'go test -count 1 -timeout 120m -run "RetentionOracle|ThinningsOracle|MillionsOfSplit" ./compactor ./storage/manifest'
   $1 race 'all quick tests under the race detector' \

@@ -45,6 +45,10 @@ type alert struct {
 	Masked  bool     `cbor:",omitempty"`
 	// LastCalls says which operations of the rule had calls when the alert was last found; see subject.lastCalls.
 	LastCalls map[string]rollups.Minute `cbor:",omitempty"`
+	// Owed is how much longer it fires for the late spans that have raised it. OnlyLate is set until a regular evaluation
+	// finds it. 0.6.0 drops both.
+	Owed     time.Duration `cbor:",omitempty"`
+	OnlyLate bool          `cbor:",omitempty"`
 }
 
 func (a *alert) firing() bool { return !a.FiredAt.IsZero() }
@@ -86,6 +90,15 @@ func bytesOf(alerts []alert) (n int64) {
 	return n
 }
 
+// refresh takes the value and the texts of a newer alert with the same labels.
+func (a *alert) refresh(fresh *alert) {
+	a.Value, a.Annotations, a.Link = fresh.Value, fresh.Annotations, fresh.Link
+	a.URLs = fresh.URLs
+	a.Unasked = fresh.Unasked
+	a.Masked = fresh.Masked
+	a.Unsent = fresh.Unsent && (a.Unsent || !a.firing()) // one that was sent must be resolved
+}
+
 // timing holds the durations that decide when the alerts of a rule fire and resolve.
 type timing struct{ interval, hold, keep time.Duration }
 
@@ -104,23 +117,21 @@ func (t timing) advance(old, found []alert, now time.Time, gap time.Duration) (a
 		id := a.id()
 		fresh, still := next[id]
 		a.Held += passed
+		a.Owed = max(0, a.Owed-passed)
 		switch {
 		case !a.firing() && (!still || gap > t.interval+outageTolerance):
 			continue
 		case still:
-			a.Value, a.Annotations, a.Link = fresh.Value, fresh.Annotations, fresh.Link
-			a.URLs = fresh.URLs
-			a.Unasked = fresh.Unasked
-			a.Masked = fresh.Masked
-			a.Unsent = fresh.Unsent && (a.Unsent || !a.firing()) // one that was sent must be resolved
+			a.refresh(&fresh)
 			a.LastCalls = fresh.LastCalls
+			a.OnlyLate = false
 			a.KeepFiringSince, a.Absent, a.Unconfirmed = time.Time{}, 0, false
 		case a.KeepFiringSince.IsZero():
 			a.KeepFiringSince = now
-		default:
+		case a.Owed == 0:
 			a.Absent += passed
 		}
-		if !still && a.Absent >= t.keep {
+		if !still && a.Owed == 0 && a.Absent >= t.keep {
 			resolved = append(resolved, a)
 			continue
 		}
@@ -134,4 +145,36 @@ func (t timing) advance(old, found []alert, now time.Time, gap time.Duration) (a
 		active = append(active, a)
 	}
 	return active, resolved
+}
+
+// owedSlack keeps an alert firing from one discovery of late spans to the next.
+const owedSlack = 2 * time.Minute
+
+// withRaised returns the active alerts after late spans have shown that some should have fired. These fire at once, and
+// for their Owed, but for no longer than most.
+func withRaised(old, raised []alert, now time.Time, most time.Duration) (active []alert) {
+	next := make(map[string]alert, len(old))
+	for _, a := range old {
+		next[a.id()] = a
+	}
+	for _, fresh := range raised {
+		a, isActive := next[fresh.id()]
+		switch {
+		case !isActive:
+			a = fresh
+			a.ActiveAt, a.Owed, a.OnlyLate = now, 0, true
+		case a.OnlyLate || !a.KeepFiringSince.IsZero():
+			a.refresh(&fresh)
+		}
+		a.Owed = min(max(a.Owed, owedSlack)+fresh.Owed, most+owedSlack)
+		a.Absent, a.Unconfirmed = 0, false
+		if !a.firing() {
+			a.FiredAt = now
+		}
+		next[fresh.id()] = a
+	}
+	for _, id := range slices.Sorted(maps.Keys(next)) {
+		active = append(active, next[id])
+	}
+	return active
 }

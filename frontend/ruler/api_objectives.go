@@ -99,6 +99,6 @@ func (v *view) window(o *rulefile.Objective, l *objective.Ledger, length time.Du
 	if l.Weighted != nil {
 		w.StoredCalls = c.Stored
 	}
-	w.FailedTraces, w.SlowTraces = badCalls(o, l, c, v.ui)
+	w.FailedTraces, w.SlowTraces = badCalls(o, l, c, l.To, v.ui)
 	return w
 }

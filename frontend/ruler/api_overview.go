@@ -140,6 +140,7 @@ func episodeOf(rule, state string, labels map[string]string, search string) epis
 // addState adds the state that is stored under a key.
 func (v *view) addState(e *entryJSON, key string) {
 	rs := v.state.rule(key)
+	rs.Error = v.state.problem(key)
 	e.owner, e.Error = ownerOf(key), cmp.Or(e.Error, v.reason(rs.Error))
 	state := "ok"
 	if rs.Evaluated.IsZero() {

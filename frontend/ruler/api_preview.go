@@ -43,7 +43,7 @@ type proposalJSON struct {
 	Threshold *float64 `json:"threshold,omitempty"`
 	// Noise is set if no useful threshold is quiet and steady. It counts the unwanted alerts. A longer window may help.
 	Noise int `json:"noise,omitempty"`
-	// Target and MinCalls are those of an SLO, and Calls and BadCalls its totals.
+	// Target and MinCalls are those of an SLO, and Calls and BadCalls its totals in calm times.
 	Target   float64 `json:"target,omitempty"`
 	MinCalls uint64  `json:"minCalls,omitempty"`
 	Calls    float64 `json:"calls,omitempty"`

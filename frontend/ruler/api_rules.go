@@ -73,7 +73,7 @@ func alertsJSON(alerts []alert) []alertJSON {
 // add adds a rule to a group, and fills in its state, which is stored under key. formerNames is the result of formerNamesOf.
 func (v *view) add(g *groupJSON, key, formerNames string, rule *ruleJSON) {
 	rs := v.state.rule(key)
-	rs.Error = cmp.Or(rs.Error, formerNames)
+	rs.Error = cmp.Or(v.state.problem(key), formerNames)
 	rule.Type, rule.Health, rule.LastError, rule.LastEvaluation = "recording", "ok", v.reason(rs.Error), rs.Evaluated.UTC()
 	if rs.Evaluated.IsZero() {
 		rule.Health = "unknown"

@@ -10,8 +10,10 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/clewtrace/clew/frontend/ruler/late"
 	"github.com/clewtrace/clew/frontend/ruler/objective"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
 )
 
@@ -82,7 +84,7 @@ func (b burnRule) evaluate(l *objective.Ledger, ui searchPage) (found []alert, u
 		long, short := l.Count(l.To, burn.Long), l.Count(l.To, burn.Short)
 		burning, sure := b.Burning(burn, long, short)
 		if burning {
-			return []alert{b.alert(l, burn, long, short, ui)}, nil
+			return []alert{b.alert(l, l.To, burn, long, short, ui)}, nil
 		}
 		if !sure {
 			unsure = fmt.Errorf("%w: the spans of %.0f calls of about %s have not been read", errIncomplete, long.Undecided, b.FasterThan)
@@ -91,7 +93,28 @@ func (b burnRule) evaluate(l *objective.Ledger, ui searchPage) (found []alert, u
 	return nil, unsure
 }
 
-func (b burnRule) alert(l *objective.Ledger, burn objective.Burn, long, short objective.Count, ui searchPage) alert {
+// missed returns the alert if calls that an earlier version of the ledger lacks show that it should have fired.
+func (b burnRule) missed(old, l *objective.Ledger, ui searchPage) []alert {
+	m, found := b.Missed(b.fast, old, l, rollups.Of(l.To.Time().Add(-late.Bound)))
+	if !found {
+		return nil
+	}
+	a := b.alert(l, m.At, m.Burn, m.Long, m.Short, ui)
+	if _, own := b.Annotations.Map()["description"]; !own {
+		a.Annotations["description"] += fmt.Sprintf(" The calls took long or arrived late: the windows end at %s.", m.At.Time().UTC().Format("15:04 UTC"))
+	}
+	a.Owed = m.Length
+	return []alert{a}
+}
+
+// isCounted reports whether a ledger has all calls of the rule's windows.
+func (b burnRule) isCounted(l *objective.Ledger) bool {
+	burns := b.Burns(b.fast)
+	return l.To > 0 && l.Lacks(burns[len(burns)-1].Long) == ""
+}
+
+// alert returns the alert for windows that end at a minute.
+func (b burnRule) alert(l *objective.Ledger, at rollups.Minute, burn objective.Burn, long, short objective.Count, ui searchPage) alert {
 	a := alert{Labels: b.labels().Map(), Value: b.BurnRate(long), Masked: true} // all its text is the operator's
 	a.Labels[model.AlertNameLabel] = b.name()
 	a.Annotations = map[string]string{
@@ -103,7 +126,7 @@ func (b burnRule) alert(l *objective.Ledger, burn objective.Burn, long, short ob
 	if long.Calls >= long.Stored+0.5 {
 		a.Annotations["description"] += fmt.Sprintf(" The numbers are estimates from %.0f stored spans.", long.Stored)
 	}
-	failed, slow := badCalls(b.Objective, l, long, ui)
+	failed, slow := badCalls(b.Objective, l, long, at, ui)
 	if a.Link = failed; long.Slow > long.Errors {
 		a.Link = slow
 	}
@@ -117,10 +140,10 @@ func (b burnRule) alert(l *objective.Ledger, burn objective.Burn, long, short ob
 	return a
 }
 
-// badCalls returns links to the failed and to the slow calls of a count. The search page cannot show both at
-// once.
-func badCalls(o *rulefile.Objective, l *objective.Ledger, c objective.Count, ui searchPage) (failed, slow string) {
-	s := search{service: o.Service, operation: o.SpanName, tags: map[string]string{}, window: l.To.Time().Sub(c.From)}
+// badCalls returns links to the failed and to the slow calls of a count that ends at a minute. The search page
+// cannot show both at once.
+func badCalls(o *rulefile.Objective, l *objective.Ledger, c objective.Count, to rollups.Minute, ui searchPage) (failed, slow string) {
+	s := search{service: o.Service, operation: o.SpanName, tags: map[string]string{}, window: to.Time().Sub(c.From)}
 	if !ui.jaeger {
 		s.operation, s.environment = cmp.Or(o.SpanName, o.Operation), o.Environment
 		s.requests = o.Requests
@@ -132,10 +155,10 @@ func badCalls(o *rulefile.Objective, l *objective.Ledger, c objective.Count, ui 
 		s.tags["span.kind"] = kinds[0]
 	}
 	if s.minDuration, s.slowest = o.FasterThan, true; o.FasterThan > 0 {
-		slow = s.link(ui.url, l.To.Time())
+		slow = s.link(ui.url, to.Time())
 	}
 	if s.minDuration, s.slowest, s.tags["error"] = 0, false, "true"; !o.IgnoreErrors {
-		failed = s.link(ui.url, l.To.Time())
+		failed = s.link(ui.url, to.Time())
 	}
 	return failed, slow
 }

@@ -135,6 +135,7 @@ func unconfirmed(alerts []alert) []alert {
 	alerts = slices.Clone(alerts)
 	for i := range alerts {
 		alerts[i].Unconfirmed = true
+		alerts[i].Owed = 0
 	}
 	return alerts
 }
@@ -156,8 +157,10 @@ func (w *worker) applyDeletions(rules *tenantRules) {
 	wholeTenant := slices.Contains(slices.Collect(maps.Values(due)), true)
 	if wholeTenant {
 		s.History = nil
+		s.Tally = nil
 		clear(s.Ledgers)
 	}
+	clear(s.Late)    // it has hashes of labels
 	s.Vanished = nil // its warnings have operations of spans
 	s.NamedBy = nil
 	// The deletion may have erased the environment of a stored objective, which is then no longer among the rules.
@@ -167,6 +170,7 @@ func (w *worker) applyDeletions(rules *tenantRules) {
 		_, exists := owners[ownerOf(key)]
 		if rs := *old; wholeTenant || !exists || !strings.HasPrefix(key, objectiveKeyPrefix) {
 			rs.Alerts, s.Rules[key] = unconfirmed(rs.Alerts), &rs
+			rs.Omission = "" // it may name a model
 		}
 	}
 	var history []pastAlert

@@ -110,13 +110,14 @@ func (w *worker) alertsOfKey(key string) []alert {
 	return slices.Clone(w.state.rule(key).Alerts)
 }
 
-// ending returns the firing alerts of a rule that an evaluation has not found.
+// ending returns the firing alerts of a rule that an evaluation has not found. It leaves out those of late spans, whose
+// recent calls always seem to be missing.
 func (w *worker) ending(key string, found []alert) []alert {
 	still := map[string]bool{}
 	for i := range found {
 		still[found[i].id()] = true
 	}
-	return slices.DeleteFunc(w.alertsOfKey(key), func(a alert) bool { return !a.firing() || still[a.id()] })
+	return slices.DeleteFunc(w.alertsOfKey(key), func(a alert) bool { return !a.firing() || a.OnlyLate || still[a.id()] })
 }
 
 // doubtsOfObjective returns the value for outcome.doubts.

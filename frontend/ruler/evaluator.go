@@ -35,7 +35,7 @@ func (r *Ruler) newEvaluator(q Querier) *evaluator {
 	e.requests = &evaluator{ruler: r, querier: onlyRequests{e.withRoles()}}
 	for _, each := range []*evaluator{e, e.requests} {
 		counted := traffic.WithFailedConnections{Calls: each.querier, Stored: q, Limits: r.o.Limits, ByOutcome: each == e.requests}
-		each.engine = promeval.New(r.o.PromQL, promeval.Options{Source: counted, Limits: r.o.Limits, MaxMetricsRange: r.o.MaxMetricsRange,
+		each.engine = promeval.New(r.o.PromQL, promeval.Options{Source: unfolding{counted}, Limits: r.o.Limits, MaxMetricsRange: r.o.MaxMetricsRange,
 			Models: genai.Series(q, r.o.Limits), Events: r.o.Events, Extra: each.series, Follow: each.follow, SkipCheck: true, Logger: r.o.Logger})
 	}
 	return e
@@ -120,6 +120,7 @@ func (e *evaluator) instant(ctx context.Context, id tenant.ID, text string, at t
 		return nil, reasonOf(ctx, err)
 	}
 	recordGap(ctx, describeGap(&res.Completeness))
+	recordOmission(ctx, res.Omission)
 	for _, w := range res.Warnings {
 		if e.ruler.logLimit.Allow(string(id) + w) {
 			e.ruler.o.Logger.Warn("the query of a rule has a warning", "tenant", id, "query", text, "warning", w)

@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -13,6 +14,8 @@ import (
 type gaps struct {
 	mu    sync.Mutex
 	first string
+	// omission is the first promeval.Notes.Omission. Waiting does not mend it, so the rule is evaluated all the same.
+	omission string
 }
 
 type gapsKey struct{}
@@ -34,6 +37,21 @@ func recordGap(ctx context.Context, lacks string) {
 			g.first = lacks
 		}
 	}
+}
+
+// recordOmission is recordGap for gaps.omission.
+func recordOmission(ctx context.Context, text string) {
+	if g, ok := ctx.Value(gapsKey{}).(*gaps); ok {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.omission = cmp.Or(g.omission, text)
+	}
+}
+
+func (g *gaps) omitted() string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.omission
 }
 
 func (g *gaps) String() string {

@@ -23,13 +23,13 @@ import (
 const tracesAnnotation = "traces"
 
 // runGroup evaluates the rules of a group in order, until ctx ends.
-func (w *worker) runGroup(ctx context.Context, rules *tenantRules, g *rulefile.Group) {
+func (w *worker) runGroup(ctx context.Context, rules *tenantRules, g *rulefile.Group, watched map[string]*watchedRule) {
 	done := make([]bool, len(g.Rules))
 	w.every(ctx, g.Interval, g.Offset, func(at time.Time, again bool) bool {
 		all := true
 		for i, rule := range g.Rules {
 			if !again || !done[i] {
-				done[i] = w.evaluate(ctx, rules, rule, at)
+				done[i] = w.evaluate(ctx, rules, rule, watched[rule.Key], at)
 			}
 			all = all && done[i]
 		}
@@ -37,8 +37,8 @@ func (w *worker) runGroup(ctx context.Context, rules *tenantRules, g *rulefile.G
 	})
 }
 
-// evaluate evaluates a rule for a time, and reports whether it succeeded.
-func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefile.Rule, at time.Time) bool {
+// evaluate evaluates a rule for a time, and reports whether it succeeded. watched may be nil.
+func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefile.Rule, watched *watchedRule, at time.Time) bool {
 	g := rule.Group
 	out := outcome{key: rule.Key, group: g.Name, name: rule.Name, timing: timing{g.Interval, rule.For, rule.KeepFiringFor}, at: at, offset: g.Offset}
 	var v promql.Vector
@@ -50,19 +50,17 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		}
 		ctx, missing := withGaps(withRenameReport(ctx))
 		v, out.err = w.own.of(rule).at(ctx, w.id, rule, at)
-		switch {
+		if omitted := missing.omitted(); omitted != "" {
+			out.omission = errorText(fmt.Errorf("the answer leaves something out: %s", omitted))
+		}
+		switch tooMany := w.checkSeries(rule, len(v)); {
 		case out.err != nil:
 		case missing.String() != "":
 			out.err = fmt.Errorf("%w: %s", errIncomplete, missing)
-		case g.Limit > 0 && len(v) > g.Limit:
-			out.err = fmt.Errorf("it has %d series, and the limit of its group is %d", len(v), g.Limit)
-		case len(v) > w.cfg.MaxSeries:
-			out.err = fmt.Errorf("it has %d series, and at most %d are allowed (ruler.max_series): aggregate them with sum by (…)", len(v), w.cfg.MaxSeries)
+		case tooMany != nil:
+			out.err = tooMany
 		case rule.Alerting:
-			out.found, out.err = w.alertsOf(ctx, rules, rule, v, at)
-			if out.err == nil {
-				out.doubts = w.checkCalls(ctx, rules, rule, out.found, at)
-			}
+			out.found, out.doubts, out.err = w.judge(ctx, rules, rule, v, at)
 		default:
 			out.err = rename(rule, len(v), func(i int) *labels.Labels { return &v[i].Metric })
 		}
@@ -70,6 +68,9 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		return true
 	}
 	good := w.enter(out)
+	if good {
+		w.enterFound(watched, at, v)
+	}
 	if rule.Alerting || w.o.Record == nil {
 		return good
 	}
@@ -77,6 +78,35 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 	src := w.sourceOf(rule)
 	src.asked = hintsOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics, false).asked()
 	return good && w.recorder.record(ctx, src, at, v)
+}
+
+// checkSeries refuses a result with too many series.
+func (w *worker) checkSeries(rule *rulefile.Rule, n int) error {
+	switch limit := rule.Group.Limit; {
+	case limit > 0 && n > limit:
+		return fmt.Errorf("it has %d series, and the limit of its group is %d", n, limit)
+	case n > w.cfg.MaxSeries:
+		return fmt.Errorf("it has %d series, and at most %d are allowed (ruler.max_series): aggregate them with sum by (…)", n, w.cfg.MaxSeries)
+	}
+	return nil
+}
+
+// judge returns outcome.found and outcome.doubts for the result of an alerting rule.
+func (w *worker) judge(ctx context.Context, rules *tenantRules, rule *rulefile.Rule, v promql.Vector, at time.Time) ([]alert, map[string]doubt, error) {
+	kept, hushed := w.withoutRefuted(rule.Key, v)
+	found, err := w.alertsOf(ctx, rules, rule, kept, at)
+	if err != nil {
+		return nil, nil, err
+	}
+	doubts := w.checkCalls(ctx, rules, rule, found, at)
+	if len(doubts) == 0 {
+		return found, nil, nil
+	}
+	refuted, err := w.alertsOf(ctx, rules, rule, hushed, at)
+	for i := range refuted {
+		delete(doubts, refuted[i].id())
+	}
+	return found, doubts, err
 }
 
 func (w *worker) sourceOf(rule *rulefile.Rule) source {

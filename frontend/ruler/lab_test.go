@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -104,6 +105,7 @@ type spans struct {
 	noSpans   bool // TraceQL fails
 	noRollups bool // rollups fail
 	traceQLs  int
+	rollups   int
 	rules     string         // Answer.Rules
 	derived   *derived.Rules // for TraceQL
 	folds     bool           // calls in odd minutes are among the other operations, unless span names are asked for
@@ -147,7 +149,7 @@ func (s *spans) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request)
 	}
 	time.Sleep(s.delay)
 	var fails bool
-	s.do(func() { fails = s.noRollups })
+	s.do(func() { fails, s.rollups = s.noRollups, s.rollups+1 })
 	if fails {
 		return nil, errors.New("the store is down")
 	}
@@ -332,6 +334,7 @@ type lab struct {
 	jaegerUI   bool
 	began      time.Time
 	spans      *spans
+	querier    Querier // replaces spans if it is set
 	store      *backendtest.Memory
 	receiver   *receiver
 	webhook    *webhook
@@ -379,7 +382,7 @@ func (l *lab) start(owns func(tenant.ID) bool) (r *Ruler, stop func()) {
 	notifier, err := notify.New(notify.Options{Alertmanagers: l.cfg.Alertmanager.URLs, Poster: l.receiver, Multitenancy: l.many,
 		File: l.cfg.ReceiversFile, Transport: l.transport, Store: l.store, UIOf: l.cfg.UIOf})
 	must(l, err)
-	r, err = New(l.cfg, Options{Notifier: notifier, Limits: tenantLimits, Querier: l.spans, PromQL: promeval.DefaultConfig(), Store: l.store, Multitenancy: l.many,
+	r, err = New(l.cfg, Options{Notifier: notifier, Limits: tenantLimits, Querier: cmp.Or(l.querier, Querier(l.spans)), PromQL: promeval.DefaultConfig(), Store: l.store, Multitenancy: l.many,
 		Events: l.events, Record: l.record, InEnvironment: inEnvironment, JaegerUI: l.jaegerUI, MayMigrate: func() bool { return !l.hasOlderMember.Load() }})
 	must(l, err)
 	if l.cluster {

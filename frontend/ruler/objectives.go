@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -53,13 +54,24 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 	loggedNoCalls := false
 	src := w.own.callsOf(w.id, indicator)
 	var countedBy []string
+	judged := map[string]*objective.Ledger{} // see raiseMissed
+	for _, o := range list {
+		for _, b := range burnRules(o) {
+			judged[b.key()] = ledger
+		}
+	}
+	isFirst := true
 	w.every(ctx, time.Minute, w.cfg.QueryOffset, func(at time.Time, _ bool) (good bool) {
 		next := ledger.Clone()
 		metrics := &w.o.Limits.Of(w.id).Metrics
 		if entries := slices.Concat(metrics.Roles, metrics.Outcomes); indicator.Requests && !slices.Equal(entries, countedBy) {
 			countedBy = entries
 			next.ReviewNow()
+			if !isFirst {
+				clear(judged) // no call has arrived
+			}
 		}
+		isFirst = false
 		kept := w.keptWindow(ctx, ledger, at, window)
 		if places.Acquire(ctx, 1) != nil {
 			return true
@@ -91,7 +103,9 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 		for _, o := range list {
 			for _, b := range burnRules(o) {
 				out := outcome{key: b.key(), group: b.group(), name: b.name(), timing: timing{interval: time.Minute}, at: at, offset: w.cfg.QueryOffset, took: took}
+				missedErr := w.raiseMissed(b, judged, ledger)
 				out.found, out.err = b.evaluate(ledger, w.searchPageOf(w.id))
+				out.err = cmp.Or(out.err, missedErr)
 				out.doubts = w.doubtsOfObjective(b, ledger, out.found)
 				good = w.enter(out) && good
 			}
@@ -103,6 +117,24 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 		}
 		return good
 	})
+}
+
+// raiseMissed raises the alert that the late calls of a ledger show. judged has the last version for each rule in which its
+// windows were complete.
+func (w *worker) raiseMissed(b burnRule, judged map[string]*objective.Ledger, l *objective.Ledger) error {
+	if !b.isCounted(l) {
+		return nil
+	}
+	if old := judged[b.key()]; old != nil && b.isCounted(old) {
+		out := &outcome{key: b.key(), group: b.group(), name: b.name(), found: b.missed(old, l, w.searchPageOf(w.id))}
+		w.stateMu.Lock()
+		defer w.stateMu.Unlock()
+		if err := w.raise(out, max(b.Burns(b.fast)[0].Short, objective.ReviewInterval)); err != nil {
+			return err
+		}
+	}
+	judged[b.key()] = l
+	return nil
 }
 
 // objectiveSource returns an objective for the recorder. Like objectiveSamples, its history has only the

@@ -35,7 +35,9 @@ type outcome struct {
 	found  []alert
 	// doubts says which of the alerts that were not found may not have recovered, by alert.id.
 	doubts map[string]doubt
-	err    error
+	// omission is the value for ruleState.Omission.
+	omission string
+	err      error
 }
 
 // enter applies an outcome to the state, and reports whether it is a success. An error or an incomplete answer
@@ -54,6 +56,7 @@ func (w *worker) enter(o outcome) (good bool) {
 		} else {
 			distinguish(active, old.Alerts)
 			rs.Alerts, rs.Good, rs.Lapsed = active, o.at, false
+			rs.Omission = o.omission
 			w.alertBytes += grown
 			w.resolve(o.key, resolved)
 		}
@@ -64,7 +67,7 @@ func (w *worker) enter(o outcome) (good bool) {
 		if result = "failed"; errors.Is(o.err, errIncomplete) {
 			result = "incomplete"
 		}
-		rs.Error = strings.ToValidUTF8(mask.Shortened(o.err.Error(), maxErrorText-len("…")), "") // it may quote labels, and is sent
+		rs.Error = errorText(o.err)
 		failing = []alert{{Value: 1, Labels: map[string]string{model.AlertNameLabel: notEvaluated, "rule": o.name, "rule_group": o.group, "severity": "warning"},
 			Annotations: map[string]string{"summary": fmt.Sprintf("Rule %s cannot be evaluated. Its alerts neither fire nor resolve.", o.name), "description": rs.Error}}}
 	}
@@ -74,6 +77,30 @@ func (w *worker) enter(o outcome) (good bool) {
 	w.m.evaluations.WithLabelValues(string(w.id), result).Inc()
 	w.logChanges(&o, &old, &rs)
 	return o.err == nil
+}
+
+// errorText returns an error as it is stored. It may quote labels, and is sent.
+func errorText(err error) string {
+	return strings.ToValidUTF8(mask.Shortened(err.Error(), maxErrorText-len("…")), "")
+}
+
+// raise applies withRaised to the alerts that an outcome has found. stateMu is held.
+func (w *worker) raise(o *outcome, most time.Duration) error {
+	if len(o.found) == 0 {
+		return nil
+	}
+	old := w.state.rule(o.key)
+	rs := old
+	rs.Alerts = withRaised(old.Alerts, o.found, time.Now().Truncate(time.Millisecond), most)
+	grown := bytesOf(rs.Alerts) - bytesOf(old.Alerts)
+	if grown > 0 && w.alertBytes+grown > int64(w.cfg.MaxAlertBytes) {
+		return w.tooManyAlerts()
+	}
+	distinguish(rs.Alerts, old.Alerts)
+	w.alertBytes += grown
+	w.state.Rules[o.key] = &rs
+	w.logChanges(o, &old, &rs)
+	return nil
 }
 
 // distinguish gives the alerts that have just fired an ID of their own, because a rule that is removed and added

@@ -88,14 +88,19 @@ func (p *replay) previewObjective(o *rulefile.Objective) *previewJSON {
 	return out
 }
 
-// proposeTarget returns nothing for an SLO without calls.
+// proposeTarget returns nothing for an SLO without calls in calm times.
 func (p *replay) proposeTarget(o *rulefile.Objective, incidents []propose.Period) (out proposalJSON) {
-	total := p.total()
-	if total.Calls == 0 {
+	open := propose.Objective{Past: p.past(5*time.Minute, incidents), MinCalls: o.MinCalls}
+	for i, troubled := range open.Troubled() {
+		if c := p.calls.Count(rollups.Of(p.timeOf(p.known+i)), time.Minute); !troubled {
+			open.Calls += float64(c.Calls)
+			open.BadCalls += float64(c.Bad())
+		}
+	}
+	if open.Calls == 0 {
 		return out
 	}
-	open := propose.Objective{Past: p.past(5*time.Minute, incidents), Calls: float64(total.Calls), BadCalls: float64(total.Bad()), MinCalls: o.MinCalls}
-	open.HourlyCalls = float64(total.Stored) * 60 / float64(max(open.Count, 60))
+	open.HourlyCalls = float64(p.total().Stored) * 60 / float64(max(open.Count, 60))
 	open.Firing = func(target float64, minCalls uint64) (firing [][]bool) {
 		tried := *o
 		tried.Target = target

@@ -156,3 +156,29 @@ func TestProposedObjectivesAreQuietAndSteady(t *testing.T) {
 		}
 	})
 }
+
+func TestTargetComesFromCalmTimes(t *testing.T) {
+	for _, c := range []struct {
+		from, to int // the minutes of an outage
+		want     proposalJSON
+	}{
+		{-20, 0, proposalJSON{Target: .999, Calls: 157 * 10}},
+		{-120, -100, proposalJSON{Target: .999, Calls: 151 * 10}},
+		{-180, 0, proposalJSON{}},
+	} {
+		testwait.Bubble(t, func(t *testing.T) {
+			l := newLab(t)
+			l.calls(tenant.Single, -180, c.from, 10, good)
+			l.calls(tenant.Single, c.from, c.to, 10, failed)
+			l.calls(tenant.Single, c.to, 0, 10, good)
+			r, _ := l.start(ownsNothing)
+			l.until(0)
+			millis := func(minute int) int64 { return l.began.Add(time.Duration(minute) * time.Minute).UnixMilli() }
+			const text = `{"rule": {"objective": {"service": "shop", "target": 0.99}}, "incidents": [{"since": %d, "until": %d}]}`
+			got, err := r.WebAPI(l.spans).Propose(l.Context(), tenant.Single, fmt.Appendf(nil, text, millis(c.from), millis(c.to)))
+			if err != nil || got != c.want {
+				t.Errorf("%+v: got %+v, %v", c, got, err)
+			}
+		})
+	}
+}

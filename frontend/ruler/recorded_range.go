@@ -16,21 +16,33 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// over returns the series of a recording rule at the multiples of its interval from first to last. Each sample
-// is what a single evaluation at its time gives, although one range query usually computes them all.
-func (e *evaluator) over(ctx context.Context, id tenant.ID, rule *rulefile.Rule, first, last time.Time) (m promql.Matrix, err error) {
-	switch {
-	case first.Equal(last) || rule.PromQL != nil && usesQueryBounds(rule.PromQL):
-		m, err = e.stepByStep(ctx, id, rule, first, last)
-	case rule.TraceQL != nil:
-		m, err = e.traceQLRange(ctx, id, rule, first, last)
-	default:
-		m, err = e.promQLRange(ctx, id, rule, first, last)
-	}
+// over returns the series of a recording rule at the multiples of its interval from first to last.
+func (e *evaluator) over(ctx context.Context, id tenant.ID, rule *rulefile.Rule, first, last time.Time) (promql.Matrix, error) {
+	m, err := e.evaluations(ctx, id, rule, first, last)
 	if err != nil {
 		return nil, err
 	}
 	return withRuleLabels(rule, m)
+}
+
+// evaluations returns the results of a rule's query at those times. Each sample is what a single evaluation at its time
+// gives, although one range query usually computes them all.
+func (e *evaluator) evaluations(ctx context.Context, id tenant.ID, rule *rulefile.Rule, first, last time.Time) (promql.Matrix, error) {
+	switch {
+	case first.Equal(last) || isStepwise(rule):
+		return e.stepByStep(ctx, id, rule, first, last)
+	case rule.TraceQL != nil:
+		return e.traceQLRange(ctx, id, rule, first, last)
+	}
+	return e.promQLRange(ctx, id, rule, first, last)
+}
+
+// isStepwise reports whether each evaluation of a rule needs a query of its own.
+func isStepwise(rule *rulefile.Rule) bool {
+	if rule.PromQL != nil {
+		return usesQueryBounds(rule.PromQL)
+	}
+	return rule.Range != rule.Group.Interval
 }
 
 // usesQueryBounds reports whether an expression has @ start() or @ end(). In a rule both mean the time of the

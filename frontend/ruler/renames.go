@@ -2,7 +2,6 @@ package ruler
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -170,28 +169,7 @@ func (f *follower) AddSpanNames(ctx context.Context, req *rollups.Request, a *ro
 			services[k.Service] = true
 		}
 	}
-	if len(services) == 0 {
-		return nil
-	}
-	named := *req
-	named.By |= rollups.ByName
-	if !services[""] {
-		named.Services = slices.Sorted(maps.Keys(services))
-	}
-	more, err := f.source.Rollups(ctx, f.id, &named)
-	if err != nil {
-		return err
-	}
-	isReplaced := func(s rollups.Series) bool { return services[s.Service] || services[""] }
-	a.Series = slices.DeleteFunc(a.Series, isReplaced)
-	for _, s := range more.Series {
-		if isReplaced(s) { // the name of a sidecar also selects its application
-			a.Series = append(a.Series, s)
-		}
-	}
-	a.Completeness.Replaying = a.Completeness.Replaying || more.Completeness.Replaying
-	a.Completeness.AddFailed(more.Completeness.Failed)
-	return nil
+	return splitBySpanName(ctx, f.source, f.id, req, a, services)
 }
 
 // Rename implements promeval.Follower.

@@ -23,6 +23,8 @@
 //   - An alert keeps its ID at a handover, because the ID has only fields that are saved.
 //   - An exported rule behaves like the stored rule. The ruler turns each rule from the UI into the text of a rule
 //     file, and parses that text (frontend/ruler/stored).
+//   - An alert sees a span that arrives within late.Bound of its start. The evaluations that have missed it are repeated
+//     beside the regular ones (late.go).
 //   - A rule keeps its spans when a new pattern of the tenant renames their operation (renames.go).
 //   - A stored rule on a name of an earlier release gets the present name once (migrate.go). A rule in a file on such a
 //     name is not reported as healthy (former_names.go), nor is any rule whose calls a release has renamed (silence.go).

@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/clewtrace/clew/frontend/ruler/late"
 	"github.com/clewtrace/clew/frontend/ruler/objective"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/retention"
@@ -46,6 +48,9 @@ type state struct {
 	Vanished map[string]string `cbor:",omitempty"`
 	// NamedBy has the results of vanished.Watch.NamedBy in the same way. 0.6.0 drops it.
 	NamedBy map[string]string `cbor:",omitempty"`
+	// Tally and Late, by rulefile.Rule.Key, show what late spans change. 0.6.0 drops both.
+	Tally *late.Tally             `cbor:",omitempty"`
+	Late  map[string]*late.Record `cbor:",omitempty"`
 	// Recorded is the progress of remote write, by source.key. It is set only for loading and saving.
 	Recorded map[string]recordedState `cbor:",omitempty"`
 }
@@ -55,6 +60,8 @@ type ruleState struct {
 	Evaluated time.Time // the last attempt
 	Took      time.Duration
 	Error     string // of the last attempt
+	// Omission says what the last complete answer has left out for good. 0.6.0 drops it.
+	Omission string `cbor:",omitempty"`
 	// Good is the last evaluation time that had a complete answer.
 	Good   time.Time
 	Alerts []alert // pending and firing, sorted by labels
@@ -66,12 +73,12 @@ type ruleState struct {
 }
 
 func newState() *state {
-	return &state{Rules: map[string]*ruleState{}, Ledgers: map[string]*objective.Ledger{}}
+	return &state{Rules: map[string]*ruleState{}, Ledgers: map[string]*objective.Ledger{}, Late: map[string]*late.Record{}}
 }
 
 func (s *state) clone() *state {
 	return &state{Rules: maps.Clone(s.Rules), Ledgers: maps.Clone(s.Ledgers), Resolved: slices.Clone(s.Resolved), History: s.History, Deletions: s.Deletions, DeletedAt: s.DeletedAt,
-		Vanished: s.Vanished, NamedBy: s.NamedBy, Retention: s.Retention, MaxAlerts: s.MaxAlerts, HadFiles: s.HadFiles}
+		Vanished: s.Vanished, NamedBy: s.NamedBy, Retention: s.Retention, MaxAlerts: s.MaxAlerts, HadFiles: s.HadFiles, Tally: s.Tally, Late: maps.Clone(s.Late)}
 }
 
 // rule returns the state of a rule, which is empty if it was never evaluated.
@@ -80,6 +87,15 @@ func (s *state) rule(key string) ruleState {
 		return *rs
 	}
 	return ruleState{}
+}
+
+// problem says why a rule is not healthy, or is empty.
+func (s *state) problem(key string) string {
+	rs := s.rule(key)
+	if r := s.Late[key]; r != nil {
+		return cmp.Or(rs.Error, rs.Omission, r.Error)
+	}
+	return cmp.Or(rs.Error, rs.Omission)
 }
 
 var (
@@ -100,7 +116,7 @@ func loadState(ctx context.Context, from *duty.State) (*state, error) {
 }
 
 // save stores the state with the progress of remote write. If that is too large, it leaves out the recorded
-// series: alerts matter more than stale markers after a restart.
+// series and the past of rules: alerts matter more than these after a restart.
 func (s state) save(ctx context.Context, to *duty.State, recorded map[string]recordedState) error {
 	s.Recorded = recorded
 	write := func() error {
@@ -113,6 +129,7 @@ func (s state) save(ctx context.Context, to *duty.State, recorded map[string]rec
 	if err := write(); !errors.Is(err, duty.ErrTooLarge) {
 		return err
 	}
+	s.Late = nil
 	for key, r := range recorded {
 		r.Series = nil
 		recorded[key] = r

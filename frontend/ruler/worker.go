@@ -110,14 +110,16 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, saved *duty.State) error
 func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
 	w.inheritLedgers(rules)
 	w.applyDeletions(rules)
-	w.keepOnly(rules)
+	watched := watchedRules(rules.Set, &w.o.Limits.Of(w.id).Metrics)
+	w.keepOnly(rules, watched)
 	w.expireLedgers(ctx, rules)
 	w.recorder.setSources(ctx, sourceNames(rules))
 	ctx, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	for _, g := range rules.Groups {
-		wg.Go(func() { w.runGroup(ctx, rules, g) })
+		wg.Go(func() { w.runGroup(ctx, rules, g, watched) })
 	}
+	wg.Go(func() { w.watchLate(ctx, rules, watched) })
 	wg.Go(func() { w.watchNames(ctx, rules) })
 	if rules.unmigrated != "" {
 		wg.Go(func() { w.keepMigrating(ctx, rules) })
@@ -206,8 +208,8 @@ func (w *worker) snapshot() *state {
 }
 
 // keepOnly removes the state of rules that no longer exist, and resolves their alerts.
-func (w *worker) keepOnly(rules *tenantRules) {
-	keys := map[string]bool{}
+func (w *worker) keepOnly(rules *tenantRules, watched map[string]*watchedRule) {
+	keys, of := map[string]bool{}, w.o.Limits.Of(w.id)
 	for _, g := range rules.Groups {
 		for _, rule := range g.Rules {
 			keys[rule.Key] = true
@@ -220,14 +222,21 @@ func (w *worker) keepOnly(rules *tenantRules) {
 	}
 	w.stateMu.Lock()
 	defer w.stateMu.Unlock()
+	for key, r := range w.state.Late {
+		if watched[key] == nil || watched[key].query(of) != r.Query {
+			w.forgetPast(key)
+		}
+	}
+	if len(watched) == 0 {
+		w.state.Tally = nil
+	}
 	w.alertBytes = 0
 	for key, rs := range w.state.Rules {
 		if keys[key] {
 			w.alertBytes += bytesOf(rs.Alerts)
 			continue
 		}
-		_, resolved := timing{}.advance(slices.Concat(rs.Alerts, rs.Failing), nil, time.Now(), 0)
-		w.resolve(key, resolved)
+		w.resolve(key, slices.DeleteFunc(slices.Concat(rs.Alerts, rs.Failing), func(a alert) bool { return !a.firing() }))
 		delete(w.state.Rules, key)
 	}
 	signal(w.urgent)

@@ -14,8 +14,10 @@ import (
 const (
 	// recent is the number of minutes that each update recounts, and review the minutes between full recounts.
 	recent, review = 60, 10
-	// maxUnfoldedBytes bounds the answer in which a rare operation is looked for by its span names.
-	maxUnfoldedBytes = 32 << 20
+	// ReviewInterval is how long it can take until a late call is counted.
+	ReviewInterval = review * time.Minute
+	// MaxUnfoldedBytes bounds the answer in which a rare operation is looked for by its span names.
+	MaxUnfoldedBytes = 32 << 20
 
 	statusError = 2 // of OTLP
 )
@@ -185,7 +187,7 @@ func (q query) spans(ctx context.Context, req *rollups.Request) (series []rollup
 	if slices.ContainsFunc(series, func(s rollups.Series) bool { return s.Operation == rollups.OtherOperations && q.Kinds.has(s.Kind) }) {
 		// Some calls of the operation may be among the folded ones. Nothing is folded in an answer by span name.
 		unfolded := *req
-		unfolded.By, unfolded.MaxBytes = req.By|rollups.ByName, maxUnfoldedBytes
+		unfolded.By, unfolded.MaxBytes = req.By|rollups.ByName, MaxUnfoldedBytes
 		if exact, missing, err := q.src.Rollups(ctx, &unfolded); err == nil {
 			series, lacks = exact, missing
 		} else {

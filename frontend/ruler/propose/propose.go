@@ -39,8 +39,8 @@ func (p *Past) during(of Period, startLater, endLater time.Duration) (from, to i
 	return from, max(from, p.indexOf(of.Until, endLater))
 }
 
-// troubled reports for each evaluation whether an incident may have affected it.
-func (p *Past) troubled() []bool {
+// Troubled reports for each evaluation whether an incident may have affected it.
+func (p *Past) Troubled() []bool {
 	troubled := make([]bool, p.Count)
 	for _, incident := range p.Incidents {
 		from, to := p.during(incident, -slack, p.Window+slack)

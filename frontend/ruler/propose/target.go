@@ -17,6 +17,7 @@ const (
 // Objective is an SLO without a target.
 type Objective struct {
 	Past
+	// Calls and BadCalls are those of the calm times.
 	Calls, BadCalls float64
 	// HourlyCalls is the number of stored calls in a typical hour.
 	HourlyCalls float64
@@ -26,14 +27,14 @@ type Objective struct {
 	Firing func(target float64, minCalls uint64) [][]bool
 }
 
-// Target returns the highest usual target that the past calls have met quietly. It comes with a minimum of calls if the
+// Target returns the highest usual target that the calm times have met quietly. It comes with a minimum of calls if the
 // first few alone would have raised an alert.
 func (o *Objective) Target() (target float64, minCalls uint64) {
 	minima := []uint64{o.MinCalls}
 	if some := min(o.HourlyCalls/2, highestMinCalls); o.MinCalls == 0 && some >= 2 {
 		minima = append(minima, uint64(roundBetween(some/2, some)))
 	}
-	troubled := o.troubled()
+	troubled := o.Troubled()
 	for _, target := range usualTargets {
 		// It assumes one more bad call, because 100 good calls are no evidence for 99.99 %.
 		if (o.BadCalls+1)/(o.Calls+1) > mostSpent*(1-target) {

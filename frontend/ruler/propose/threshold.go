@@ -38,7 +38,7 @@ func (a Alert) Threshold() (threshold float64, noise int) {
 	for i := range a.Values {
 		a.Values[i] *= sign
 	}
-	troubled := a.troubled()
+	troubled := a.Troubled()
 	if a.IsBelow {
 		a.forgetStart()
 	}

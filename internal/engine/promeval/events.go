@@ -139,6 +139,7 @@ func (q *query) readEvents(ctx context.Context, matchers []*labels.Matcher, from
 		q.addCompleteness(&notes.Completeness)
 		for _, warning := range notes.Warnings {
 			addNote(&q.notes.Warnings, warning)
+			q.caveats.omit(warning)
 		}
 		for _, e := range events {
 			own := labelsOfEvent(metric, e)

@@ -273,10 +273,13 @@ func (q *query) take(ctx context.Context, p *part, r run, a *rollups.Answer) err
 		}
 		s := &a.Series[i]
 		if s.Operation == rollups.OtherOperations && p.by&rollups.ByOperation != 0 { // also if it does not match: it may hide what does
-			q.caveats.add(foldedInfo)
+			q.caveats.addOmission(foldedInfo)
+		}
+		if p.mayLackPeers(&s.Key) {
+			q.caveats.addOmission(foldedPeersInfo)
 		}
 		if info := environmentInfos[s.Environment]; info != "" && p.by&rollups.ByEnvironment != 0 {
-			q.caveats.add(info)
+			q.caveats.addOmission(info)
 		}
 		set, ok := p.labelsOf(&s.Key, q.attributeNames, &b)
 		if !ok {
@@ -317,6 +320,14 @@ func (q *query) take(ctx context.Context, p *part, r run, a *rollups.Answer) err
 	}
 	q.noteSampling(sampled)
 	return nil
+}
+
+// mayLackPeers reports whether a key has folded peers that the part tells apart. If it names only that end, the key belongs
+// to a service of that name, which is not folded.
+func (p *part) mayLackPeers(k *rollups.Key) bool {
+	namesClient, namesServer := onlyValues(p.matchers, "client") != nil, onlyValues(p.matchers, "server") != nil
+	return k.Server.Name == rollups.OtherPeers && p.by&rollups.ByServer != 0 && (namesClient || !namesServer) ||
+		k.Client.Name == rollups.OtherPeers && p.by&rollups.ByClient != 0 && (namesServer || !namesClient)
 }
 
 func (q *query) noteSampling(sampled bool) {

@@ -177,10 +177,10 @@ func (q *query) modelSeries(p *part, usage []ModelUsage) (all []rollups.Series) 
 		u := &usage[i]
 		selected := accepts(p.matchers, "service", u.Service) && accepts(p.matchers, "model", u.Model) && accepts(p.matchers, promnames.LabelEnvironment, u.Environment)
 		if selected && u.SomeUncounted && (p.name == metricModelCost || p.name == metricModelTokens) {
-			q.caveats.add(fmt.Sprintf("the tokens and the cost of the model %.80q may be too low, because some calls have no token counts, or some that Clew does not know: see the Models page", u.Model))
+			q.caveats.addOmission(fmt.Sprintf("the tokens and the cost of the model %.80q may be too low, because some calls have no token counts, or some that Clew does not know: see the Models page", u.Model))
 		}
 		if selected && u.SomeUnpriced && p.name == metricModelCost {
-			q.caveats.add(fmt.Sprintf("the cost leaves out the model %.80q, which has no price: add it to limits.prices_file", u.Model))
+			q.caveats.addOmission(fmt.Sprintf("the cost leaves out the model %.80q, which has no price: add it to limits.prices_file", u.Model))
 		}
 		for _, m := range p.measures {
 			v := m.of(u)

@@ -121,6 +121,8 @@ type Notes struct {
 	// it.
 	Completeness    storage.Completeness
 	Warnings, Infos []string
+	// Omission repeats the first of them which says that values may be too low, or series missing.
+	Omission string
 }
 
 // Result is the answer to a query. It belongs to the caller.

@@ -3487,17 +3487,17 @@ export interface components {
         RulerProposal: {
             /**
              * Format: double
-             * @description `target` and `minCalls` are those of an SLO, and `calls` and `badCalls` its totals.
+             * @description `target` and `minCalls` are those of an SLO, and `calls` and `badCalls` its totals in calm times.
              */
             badCalls?: number;
             /**
              * Format: double
-             * @description `target` and `minCalls` are those of an SLO, and `calls` and `badCalls` its totals.
+             * @description `target` and `minCalls` are those of an SLO, and `calls` and `badCalls` its totals in calm times.
              */
             calls?: number;
             /**
              * Format: int64
-             * @description `target` and `minCalls` are those of an SLO, and `calls` and `badCalls` its totals.
+             * @description `target` and `minCalls` are those of an SLO, and `calls` and `badCalls` its totals in calm times.
              */
             minCalls?: number;
             /**
@@ -3507,7 +3507,7 @@ export interface components {
             noise?: number;
             /**
              * Format: double
-             * @description `target` and `minCalls` are those of an SLO, and `calls` and `badCalls` its totals.
+             * @description `target` and `minCalls` are those of an SLO, and `calls` and `badCalls` its totals in calm times.
              */
             target?: number;
             /** Format: double */

@@ -47,11 +47,11 @@ function isAbout({ service = '', operation, measure }: Question, i: Incident): b
 }
 
 function ofObjective({ target, minCalls, calls = 0, badCalls = 0 }: Proposal): Proposed {
-  if (!target) return { fields: { target: cautious }, why: 'There are no past calls to propose a target from.' };
+  if (!target) return { fields: { target: cautious }, why: 'There are no calls in calm times to propose a target from.' };
   const text = inputText('ratio', target);
   return {
     fields: { target: text, ...(minCalls && { minCalls: String(minCalls) }) },
-    why: `Proposed: ${text} %, because ${goodPercent(calls, badCalls)} of ${plural(Math.round(calls), 'recent call')} were good, and it stays quiet in calm times.`,
+    why: `Proposed: ${text} %, because ${goodPercent(calls, badCalls)} of ${plural(Math.round(calls), 'call')} in calm times were good, and it stays quiet then.`,
   };
 }
 

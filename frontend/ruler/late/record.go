@@ -1,0 +1,201 @@
+package late
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"time"
+)
+
+// Record has what the past evaluations of one rule have found, and which of them must be repeated. A series is known by a
+// hash of its labels.
+type Record struct {
+	// Query identifies all that decides the results, apart from the spans.
+	Query uint64
+	// Known are the evaluations that can be repeated, and of which none was skipped unnoticed.
+	Known Range
+	Found map[uint64]spells `cbor:",omitempty"`
+	// Size is the number of spells in Found, which take about 40 bytes each.
+	Size int `cbor:",omitempty"`
+	// Due are the evaluations to repeat, in order.
+	Due     []Range               `cbor:",omitempty"`
+	Refuted map[uint64]refutation `cbor:",omitempty"`
+	// Error says why late spans could not be counted at the last attempt.
+	Error string `cbor:",omitempty"`
+}
+
+// refutation is a value that a series had only for lack of late spans, as a rate has 0 while all jobs are still running.
+// As long as such spans keep arriving, that very value raises no alert.
+type refutation struct {
+	_     struct{} `cbor:",toarray"`
+	Value float64
+	Until time.Time
+}
+
+// isOver waits for one more tally, which may renew it.
+func (r refutation) isOver(now time.Time) bool { return now.After(r.Until.Add(time.Minute)) }
+
+// Point is the value of a series in an evaluation.
+type Point struct {
+	Number int64
+	Value  float64
+}
+
+// Results are those of some evaluations: the points of each series, in order.
+type Results map[uint64][]Point
+
+// News is an alert that late spans have shown.
+type News struct {
+	// Point is the latest of the evaluations that are new, and Length the time that all of them cover.
+	Point
+	Length time.Duration
+}
+
+// Next returns the newest due evaluations, which may be none. It leaves out one that may still be running.
+func (r *Record) Next() Range {
+	for _, due := range slices.Backward(r.Due) {
+		if due.First <= r.Known.Last {
+			return Range{First: due.First, Last: min(due.Last, r.Known.Last)}
+		}
+	}
+	return Range{Last: -1}
+}
+
+// Mark returns a record in which those evaluations are due that had begun at a time, and count the spans of changes.
+func (r Record) Mark(rule *Rule, changes []Change, at time.Time) *Record {
+	past := rule.Past(at)
+	past.First = max(past.First, r.Known.First)
+	r.Due = union(append(rule.affected(changes, past), r.Due...))
+	r.Refuted = maps.Clone(r.Refuted)
+	maps.DeleteFunc(r.Refuted, func(_ uint64, old refutation) bool { return old.isOver(at) })
+	return r.Forget(past.First)
+}
+
+// MarkSkipped does the same for the evaluations that have failed or were left out, unless they had no spans to count.
+func (r Record) MarkSkipped(rule *Rule, t *Tally, at time.Time) *Record {
+	skipped := Range{First: max(r.Known.Last+1, r.Known.First), Last: rule.Past(at).Last}
+	if skipped.Len() > 1 { // the latest may still be running
+		r.Due = union(append(rule.affected(t.All(), skipped), r.Due...))
+		r.Known.Last = skipped.Last
+	}
+	return &r
+}
+
+// Forget returns a record without the evaluations before one.
+func (r Record) Forget(before int64) *Record {
+	if before <= r.Known.First {
+		return &r
+	}
+	old := Range{First: math.MinInt64 / 2, Last: before - 1}
+	r.Known.First = before
+	r.Due = subtract(r.Due, old)
+	r.replace(old, nil)
+	return &r
+}
+
+// replace gives some evaluations other spells, without changing what r shares with other records.
+func (r *Record) replace(evaluations Range, with map[uint64]spells) {
+	found := make(map[uint64]spells, len(r.Found))
+	for series, all := range r.Found {
+		if rest := all.replace(evaluations, with[series]); len(rest) > 0 {
+			found[series] = rest
+		}
+	}
+	for series, all := range with {
+		if r.Found[series] == nil {
+			found[series] = spells{}.replace(evaluations, all)
+		}
+	}
+	r.Found = found
+	r.Size = 0
+	for _, all := range found {
+		r.Size += len(all)
+	}
+}
+
+// plain gives NaN, which is not equal to itself, the value 0.
+func plain(v float64) float64 {
+	if math.IsNaN(v) {
+		return 0
+	}
+	return v
+}
+
+// Hushes reports whether late spans have just shown that a series does not really have a value.
+func (r *Record) Hushes(series uint64, value float64, now time.Time) bool {
+	refuted, ok := r.Refuted[series]
+	return ok && refuted.Value == plain(value) && !refuted.isOver(now)
+}
+
+// Enter returns a record with the results of some evaluations, whose alerts need not be raised.
+func (r Record) Enter(evaluations Range, results Results, now time.Time) *Record {
+	with := make(map[uint64]spells, len(results))
+	for series, points := range results {
+		for _, p := range points {
+			value := plain(p.Value)
+			hushed := r.Hushes(series, value, now)
+			with[series] = append(with[series], spell{When: Range{First: p.Number, Last: p.Number}, Low: value, High: value, Hushed: hushed})
+		}
+	}
+	r.replace(evaluations, with)
+	if evaluations.First <= r.Known.Last+1 {
+		r.Known.Last = max(r.Known.Last, evaluations.Last)
+	}
+	return &r
+}
+
+// Revise is Enter for due evaluations that were repeated. It also returns the alerts that they would have fired, and
+// that late spans have a part in.
+func (r Record) Revise(rule *Rule, evaluations Range, results Results, now time.Time) (*Record, map[uint64]News) {
+	r.Due = subtract(r.Due, evaluations)
+	r.refute(rule, evaluations, results, now)
+	next := r.Enter(evaluations, results, now)
+	news := map[uint64]News{}
+	for series, points := range results {
+		lasting := slices.DeleteFunc(next.Found[series].runs(), func(run Range) bool { return time.Duration(run.Len()-1)*rule.Step < rule.For })
+		for _, p := range points {
+			fires := slices.ContainsFunc(lasting, func(run Range) bool { return run.First <= p.Number && p.Number <= run.Last })
+			if fires && !r.Hushes(series, p.Value, now) && r.isNews(rule, series, p) {
+				news[series] = News{p, news[series].Length + rule.Step}
+			}
+		}
+	}
+	return next, news
+}
+
+// rounding is the relative difference that the same value can have in two queries.
+const rounding = 1e-9
+
+// isNews reports whether an evaluation had not found a series, or whether the late spans alone exceed the threshold.
+func (r *Record) isNews(rule *Rule, series uint64, p Point) bool {
+	was, found := r.Found[series].at(p.Number)
+	switch {
+	case !found:
+		return true
+	case was.Hushed:
+		return was.High != plain(p.Value)
+	}
+	gain := p.Value - was.High
+	return rule.Exceeds != nil && gain > rounding*math.Abs(p.Value) && rule.Exceeds(gain)
+}
+
+// refute notes the values of the series that repeated evaluations no longer find.
+func (r *Record) refute(rule *Rule, evaluations Range, results Results, now time.Time) {
+	refuted := map[uint64]refutation{}
+	maps.Copy(refuted, r.Refuted)
+	for series, all := range r.Found {
+		still := map[int64]bool{}
+		for _, p := range results[series] {
+			still[p.Number] = true
+		}
+		for _, s := range all {
+			for n := max(s.When.First, evaluations.First); n <= min(s.When.Last, evaluations.Last); n++ {
+				if s.Low == s.High && !still[n] {
+					left := max(0, refuted[series].Until.Sub(now))
+					refuted[series] = refutation{Value: s.High, Until: now.Add(min(left+rule.Step, max(rule.Reach, rule.Step)))}
+				}
+			}
+		}
+	}
+	r.Refuted = refuted
+}

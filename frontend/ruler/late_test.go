@@ -1,0 +1,290 @@
+package ruler
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	stack "github.com/clewtrace/clew/integration/lab"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+	kit "github.com/clewtrace/clew/storage/storagetest/spans"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const failedCalls = `sum(increase(traces_spanmetrics_calls_total{status_code="STATUS_CODE_ERROR"}[5m]))`
+
+// writeAlert gives the lab one rule with the name A.
+func (l *lab) writeAlert(expr, more string) {
+	l.write("a.yaml", fmt.Sprintf("groups: [{name: g, rules: [{alert: A, expr: %q, %s}]}]", expr, more))
+}
+
+// health returns that of the first rule, with its error.
+func (l *lab) health(r *Ruler) string {
+	var shown struct {
+		Groups []struct {
+			Rules []struct{ Health, LastError string }
+		}
+	}
+	ask(l.single(), l.T, r, "/api/v1/rules", &shown)
+	rule := shown.Groups[0].Rules[0]
+	return strings.TrimSpace(rule.Health + " " + rule.LastError)
+}
+
+// lasting returns a span that takes some minutes.
+func lasting(s span, minutes int) span {
+	s.took = time.Duration(minutes) * time.Minute
+	return s
+}
+
+func TestLongSpanFiresOnceWithinTheBound(t *testing.T) {
+	for _, expr := range []string{failedCalls + " > 0", "{ status = error } | count_over_time() > 0"} {
+		for minutes, want := range map[int]string{10: "A", 23 * 60: "A", 25 * 60: ""} {
+			testwait.Bubble(t, func(t *testing.T) {
+				l := newLab(t)
+				l.writeAlert(expr, "")
+				r, _ := l.start(nil)
+				l.wantFiring(2, "")
+				l.calls(tenant.Single, 2-minutes, 3-minutes, 1, lasting(failed, minutes))
+				for _, a := range l.wantFiring(3, want) {
+					link, err := url.Parse(a.GeneratorURL)
+					must(t, err)
+					start := fmt.Sprint(l.began.Add(time.Duration(2-minutes)*time.Minute + time.Second).UnixMicro())
+					if q := link.Query(); q.Get("start") > start || q.Get("end") < start {
+						t.Errorf("%s misses the span at %s", link, start)
+					}
+				}
+				l.wantFiring(10, "")
+				l.wantFiring(30, "")
+				s, err := r.stateOf(t.Context(), tenant.Single)
+				must(t, err)
+				if len(s.History) != len(want) || want != "" && s.History[0].Outcome != "" {
+					t.Errorf("%s, after %d minutes: the history is %+v", expr, minutes, s.History)
+				}
+			})
+		}
+	}
+}
+
+// TestSteadyLongSpans has a job of ten minutes end in every minute. An alert waits as long as for short ones, and has no break.
+func TestSteadyLongSpans(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.writeAlert("{ status = error } | count_over_time() > 0", "for: 3m")
+		l.start(nil)
+		l.until(0)
+		for minute := range 20 {
+			l.calls(tenant.Single, minute-10, minute-9, 1, lasting(failed, 10))
+			l.wantFiring(minute+1, map[bool]string{true: "A"}[minute >= 3])
+		}
+		l.wantFiring(23, "")
+	})
+}
+
+// TestRunningJobsAreNotAbsent has rules whose windows never hold a job that has succeeded, because each takes ten minutes.
+func TestRunningJobsAreNotAbsent(t *testing.T) {
+	const calls = `sum(increase(traces_spanmetrics_calls_total[5m]))`
+	for _, expr := range []string{`absent(rate(traces_spanmetrics_calls_total{status_code="STATUS_CODE_UNSET"}[5m]))`, failedCalls + " / " + calls + " > 0.5"} {
+		testwait.Bubble(t, func(t *testing.T) {
+			l := newLab(t)
+			l.writeAlert(expr, "")
+			l.calls(tenant.Single, -30, -10, 9, lasting(good, 10))
+			l.calls(tenant.Single, -30, 60, 1, failed)
+			l.start(nil)
+			l.until(0)
+			for minute := range 30 {
+				l.calls(tenant.Single, minute-10, minute-9, 9, lasting(good, 10))
+				if l.until(minute + 1); minute > 8 {
+					l.wantFiring(minute+1, "")
+				}
+			}
+			l.wantFiring(38, "A")
+		})
+	}
+}
+
+func TestLateSpansRaiseNoOldAlert(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.writeAlert(failedCalls+" > 3", "")
+		l.calls(tenant.Single, -300, -299, 9, failed) // before the rule
+		_, stop := l.start(nil)
+		l.calls(tenant.Single, 1, 2, 9, failed)
+		l.wantFiring(2, "A")
+		l.wantFiring(10, "")
+		stop()
+		for _, minute := range []int{-300, 1} {
+			l.calls(tenant.Single, minute, minute+1, 9, good)
+			l.calls(tenant.Single, minute, minute+1, 1, failed)
+		}
+		_, stop = l.start(nil)
+		l.wantFiring(11, "")
+		stop()
+		l.calls(tenant.Single, 1, 2, 4, failed) // enough for an alert of their own, while no process runs
+		l.start(nil)
+		l.wantFiring(12, "A")
+		l.writeAlert(failedCalls+" > 100", "")
+		l.wantFiring(13, "")
+	})
+}
+
+func TestFailedEvaluationsAreRepeated(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.writeAlert("{ status = error } | count_over_time() > 0", "")
+		r, _ := l.start(nil)
+		l.until(1)
+		l.spans.do(func() { l.spans.noSpans = true })
+		l.calls(tenant.Single, 2, 3, 1, failed)
+		l.wantFiring(5, "")
+		l.spans.do(func() { l.spans.noSpans = false })
+		l.wantFiring(6, "A")
+		if got := l.health(r); got != "ok" {
+			t.Errorf("the health is %q", got)
+		}
+	})
+}
+
+// withoutPast has lost a block with the spans before a minute.
+type withoutPast struct {
+	*spans
+	before *rollups.Minute // guarded by mu
+}
+
+func (q withoutPast) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
+	a, err := q.spans.Rollups(ctx, id, req)
+	q.do(func() {
+		if err == nil && req.From < *q.before {
+			a.Completeness.Failed = []storage.FailedSource{{Name: "block 7", Reason: "timeout"}}
+		}
+	})
+	return a, err
+}
+
+func TestRuleThatMayMissLateSpansIsNotHealthy(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		before := rollups.Of(l.began) - 200
+		l.querier = withoutPast{l.spans, &before}
+		l.writeAlert(`sum by (span_name) (increase(traces_spanmetrics_calls_total{status_code="STATUS_CODE_ERROR"}[5m])) > 0`, "")
+		r, _ := l.start(nil)
+		l.until(1)
+		old := failed
+		old.name = "old"
+		l.calls(tenant.Single, -300, -299, 1, old)
+		l.calls(tenant.Single, 1, 2, 1, failed)
+		l.wantFiring(2, "A") // for the short span
+		if got := l.health(r); !strings.HasPrefix(got, "err long and late spans may be missed") || !strings.Contains(got, "block 7") {
+			t.Errorf("the health is %q", got)
+		}
+		l.spans.do(func() { before = 0 })
+		l.wantFiring(3, "A A")
+		if got := l.health(r); got != "ok" {
+			t.Errorf("the health is %q", got)
+		}
+	})
+}
+
+func TestLateCallsBurnTheBudget(t *testing.T) {
+	for _, minutes := range []int{45, 3 * 60, 20 * 60} {
+		testwait.Bubble(t, func(t *testing.T) {
+			l := newLab(t)
+			l.write("a.yaml", "objectives: [{service: shop, target: 99%, window: 30d}]")
+			l.calls(tenant.Single, -4*24*60, 60, 1, good)
+			l.start(nil)
+			l.wantFiring(9, "")
+			l.calls(tenant.Single, 9-minutes, 10-minutes, 20, lasting(failed, minutes))
+			if a := l.wantFiring(10, "ErrorBudgetBurningFast")[0]; !strings.Contains(a.Annotations["description"], "(20 failed") {
+				t.Errorf("after %d minutes: %+v", minutes, a)
+			}
+			l.wantFiring(23, "")
+		})
+	}
+}
+
+func TestRuleOnBurnRateSeesLateCalls(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.writeAlert(`traces_objective_burn_rate{window="5m"} > 10`, "")
+		l.write("b.yaml", "objectives: [{service: shop, target: 99%, alerts: false}]")
+		l.calls(tenant.Single, -60, 60, 1, good)
+		l.start(nil)
+		l.wantFiring(5, "")
+		l.calls(tenant.Single, -15, -14, 3, lasting(failed, 20))
+		l.wantFiring(7, "A")
+		l.wantFiring(15, "")
+	})
+}
+
+// TestPunctualSpansCostOneQuery compares the queries of alerting rules with those of recording rules, which repeat nothing.
+func TestPunctualSpansCostOneQuery(t *testing.T) {
+	queries := map[string]int{}
+	for _, kind := range []string{"alert", "record"} {
+		testwait.Bubble(t, func(t *testing.T) {
+			l := newLab(t)
+			l.write("a.yaml", fmt.Sprintf(`groups: [{name: g, rules: [{%[1]s: A, expr: '%s > 0'}, {%[1]s: B, expr: '{ status = error } | rate() > 0'}]}]`, kind, failedCalls))
+			l.start(nil)
+			l.until(0)
+			l.spans.do(func() { l.spans.rollups, l.spans.traceQLs = 0, 0 })
+			for minute := range 10 {
+				l.calls(tenant.Single, minute, minute+1, 3, good)
+				l.until(minute + 1)
+			}
+			l.spans.do(func() { queries[kind] = l.spans.rollups + l.spans.traceQLs })
+		})
+	}
+	if queries["alert"] != queries["record"]+10 {
+		t.Errorf("the queries of ten minutes are %v", queries)
+	}
+}
+
+func TestRareOperationAmongThousands(t *testing.T) {
+	for _, flush := range []bool{false, true} {
+		testwait.Bubble(t, func(t *testing.T) {
+			l, store := newLab(t), stack.New(t)
+			l.querier = store.Querier
+			const failures = `(increase(traces_spanmetrics_calls_total{%s status_code="STATUS_CODE_ERROR"}[5m])) > 0`
+			l.write("a.yaml", fmt.Sprintf(`groups: [{name: g, rules: [{alert: Named, expr: 'sum `+failures+`'}, {alert: Each, expr: 'sum by (service, operation) `+failures+`'},
+				{alert: Spans, expr: '{ span:operation = "zero out" && status = error } | count_over_time() > 0'}]}]`, `operation="zero out",`, ""))
+			for n := range 2*rollups.MaxOperations + 201 {
+				s := kit.Span{Trace: kit.TraceID(uint64(n + 1)), ID: kit.ID(1), Service: "shop", Name: "zero out", Start: l.began.Add(-time.Second), Status: ptrace.StatusCodeError}
+				if word := n / 2; n <= 2*rollups.MaxOperations+199 {
+					s.Name, s.Status = fmt.Sprintf("show %c%c%c", 'k'+word/121, 'k'+word/11%11, 'k'+word%11), ptrace.StatusCodeUnset
+				}
+				store.Next.Add(s)
+			}
+			store.Push(tenant.Single, flush)
+			r, _ := l.start(nil)
+			if a := l.wantFiring(0, "Each Named Spans")[0]; a.Labels["operation"] != "zero out" || l.health(r) != "ok" {
+				t.Errorf("the health is %q, and the alert %+v", l.health(r), a)
+			}
+		})
+	}
+}
+
+func TestRuleOnFoldedPeersIsNotHealthy(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.writeAlert(`sum by (server) (increase(traces_service_graph_request_failed_total{client="shop"}[5m])) > 0`, "")
+		call := failed
+		call.peer, call.peerKind = "db", rollups.Database
+		l.calls(tenant.Single, 0, 5, 1, call)
+		r, _ := l.start(nil)
+		l.wantFiring(1, "A")
+		if got := l.health(r); got != "ok" {
+			t.Errorf("the health is %q", got)
+		}
+		call.peer, call.status = rollups.OtherPeers, ptrace.StatusCodeUnset
+		l.calls(tenant.Single, 1, 2, 1, call)
+		l.wantFiring(2, "A")
+		if got := l.health(r); !strings.HasPrefix(got, "err the answer leaves something out") {
+			t.Errorf("the health is %q", got)
+		}
+	})
+}
