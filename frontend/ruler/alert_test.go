@@ -74,19 +74,24 @@ func TestRestarts(t *testing.T) {
 	})
 }
 
+// TestLongOutageDoesNotCountAsHeld unless its spans show that the condition has held.
 func TestLongOutageDoesNotCountAsHeld(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		l.write("a.yaml", errorsRule("for: 5m"))
-		l.calls(tenant.Single, 0, 40, 1, failed)
-		_, stop := l.start(nil)
-		l.until(2) // held for 1m
-		stop()
-		l.until(20)
-		l.start(nil) // and 2m of the outage
-		l.wantFiring(21, "")
-		l.wantFiring(22, "Errors")
-	})
+	for during, want := range map[span]string{good: "", failed: "Errors"} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLab(t)
+			l.write("a.yaml", errorsRule("for: 5m"))
+			l.calls(tenant.Single, 0, 2, 1, failed)
+			l.calls(tenant.Single, 2, 19, 1, during)
+			l.calls(tenant.Single, 19, 40, 1, failed)
+			_, stop := l.start(nil)
+			l.until(2) // held for 1m
+			stop()
+			l.until(20)
+			l.start(nil) // and 2m of the outage
+			l.wantFiring(21, want)
+			l.wantFiring(22, "Errors")
+		})
+	}
 }
 
 func TestOldAlertsDoNotComeBack(t *testing.T) {

@@ -198,9 +198,9 @@ func TestLateCallsBurnTheBudget(t *testing.T) {
 			l.write("a.yaml", "objectives: [{service: shop, target: 99%, window: 30d}]")
 			l.calls(tenant.Single, -4*24*60, 60, 1, good)
 			l.start(nil)
-			l.wantFiring(9, "")
-			l.calls(tenant.Single, 9-minutes, 10-minutes, 20, lasting(failed, minutes))
-			if a := l.wantFiring(10, "ErrorBudgetBurningFast")[0]; !strings.Contains(a.Annotations["description"], "(20 failed") {
+			l.wantFiring(8, "") // just before all hours are counted again
+			l.calls(tenant.Single, 8-minutes, 9-minutes, 20, lasting(failed, minutes))
+			if a := l.wantFiring(9, "ErrorBudgetBurningFast")[0]; !strings.Contains(a.Annotations["description"], "(20 failed") {
 				t.Errorf("after %d minutes: %+v", minutes, a)
 			}
 			l.wantFiring(23, "")

@@ -35,6 +35,10 @@ func union(ranges []Range) (out []Range) {
 	return out
 }
 
+func contains(ranges []Range, n int64) bool {
+	return slices.ContainsFunc(ranges, func(r Range) bool { return r.First <= n && n <= r.Last })
+}
+
 func subtract(ranges []Range, o Range) []Range {
 	var rest []Range
 	for _, r := range ranges {

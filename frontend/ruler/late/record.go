@@ -71,13 +71,22 @@ func (r Record) Mark(rule *Rule, changes []Change, at time.Time) *Record {
 	return r.Forget(past.First)
 }
 
-// MarkSkipped does the same for the evaluations that have failed or were left out, unless they had no spans to count.
+// MarkSkipped does the same for the evaluations that have failed or were left out, unless they had no spans to count. An
+// alert that fired before them has stayed as it was, so they have no news of it.
 func (r Record) MarkSkipped(rule *Rule, t *Tally, at time.Time) *Record {
 	skipped := Range{First: max(r.Known.Last+1, r.Known.First), Last: rule.Past(at).Last}
-	if skipped.Len() > 1 { // the latest may still be running
-		r.Due = union(append(rule.affected(t.All(), skipped), r.Due...))
-		r.Known.Last = skipped.Last
+	if skipped.Len() <= 1 { // the latest may still be running
+		return &r
 	}
+	assumed := map[uint64]spells{}
+	for series, all := range r.Found {
+		if contains(all.lasting(rule), r.Known.Last) {
+			assumed[series] = spells{{When: skipped, Low: -math.MaxFloat64, High: math.MaxFloat64}}
+		}
+	}
+	r.replace(skipped, assumed)
+	r.Due = union(append(rule.affected(t.All(), skipped), r.Due...))
+	r.Known.Last = skipped.Last
 	return &r
 }
 
@@ -152,10 +161,9 @@ func (r Record) Revise(rule *Rule, evaluations Range, results Results, now time.
 	next := r.Enter(evaluations, results, now)
 	news := map[uint64]News{}
 	for series, points := range results {
-		lasting := slices.DeleteFunc(next.Found[series].runs(), func(run Range) bool { return time.Duration(run.Len()-1)*rule.Step < rule.For })
+		lasting := next.Found[series].lasting(rule)
 		for _, p := range points {
-			fires := slices.ContainsFunc(lasting, func(run Range) bool { return run.First <= p.Number && p.Number <= run.Last })
-			if fires && !r.Hushes(series, p.Value, now) && r.isNews(rule, series, p) {
+			if contains(lasting, p.Number) && !r.Hushes(series, p.Value, now) && r.isNews(rule, series, p) {
 				news[series] = News{p, news[series].Length + rule.Step}
 			}
 		}

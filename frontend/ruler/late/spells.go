@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"time"
 )
 
 // spell is consecutive evaluations that have found a series with similar values.
@@ -62,11 +63,11 @@ func (s *spell) absorb(next spell) bool {
 	return true
 }
 
-// runs returns the evaluations that have found the series without a break.
-func (all spells) runs() []Range {
+// lasting returns the evaluations that have found the series without a break, and for long enough to fire.
+func (all spells) lasting(rule *Rule) []Range {
 	runs := make([]Range, len(all))
 	for i, s := range all {
 		runs[i] = s.When
 	}
-	return union(runs)
+	return slices.DeleteFunc(union(runs), func(run Range) bool { return time.Duration(run.Len()-1)*rule.Step < rule.For })
 }

@@ -29,7 +29,7 @@ func (o *Objective) Missed(fast bool, old, l *Ledger, since rollups.Minute) (m M
 		changed = changed || is.Calls > was.Calls || is.Errors > was.Errors || is.Slow+is.Near > was.Slow+was.Near
 		if changed {
 			now, burns := o.burningAt(fast, l, at, l.Fine)
-			if burns && (at > old.To || !o.wasBurning(fast, old, at, l.Fine)) {
+			if burns && !o.wasBurning(fast, old, min(at, old.To), l.Fine) { // after old.To, the alert has stayed as it was
 				now.Length = m.Length + at.Time().Sub(from.Time())
 				m, found = now, true
 			}
