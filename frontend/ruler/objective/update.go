@@ -61,9 +61,12 @@ func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window ti
 	if need == restart || need == due && l.Unreviewed == 0 {
 		l.Unreviewed = l.Fine
 	}
-	l.reviewHours(ctx, src, i, from, budget)
+	began := time.Now()
+	if !weighted || !l.lacksWeights() {
+		l.reviewHours(ctx, src, i, from, budget)
+	}
 	if weighted && l.lacksWeights() {
-		l.Update(ctx, src, i, window, to, weighted, budget)
+		l.Update(ctx, src, i, window, to, weighted, budget-time.Since(began))
 	}
 }
 
