@@ -123,6 +123,7 @@ func (t timing) advance(old, found []alert, now time.Time, gap time.Duration) (a
 			continue
 		case still:
 			a.refresh(&fresh)
+			a.Held = max(a.Held, fresh.Held)
 			a.LastCalls = fresh.LastCalls
 			a.OnlyLate = false
 			a.KeepFiringSince, a.Absent, a.Unconfirmed = time.Time{}, 0, false

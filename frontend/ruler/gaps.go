@@ -60,6 +60,8 @@ func (g *gaps) String() string {
 	return g.first
 }
 
+const replayingGap = "the WAL is still being replayed after a restart"
+
 // describeGap describes the data that is missing from a result, or returns "" if the result is complete.
 func describeGap(c *storage.Completeness) string {
 	advice := ""
@@ -72,7 +74,7 @@ func describeGap(c *storage.Completeness) string {
 	case len(c.Failed) == 1:
 		return fmt.Sprintf("%s (%s) could not be read", c.Failed[0].Name, c.Failed[0].Reason) + advice
 	case !c.Complete():
-		return "the WAL is still being replayed after a restart"
+		return replayingGap
 	}
 	return ""
 }

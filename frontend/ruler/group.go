@@ -60,7 +60,7 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		case tooMany != nil:
 			out.err = tooMany
 		case rule.Alerting:
-			out.found, out.doubts, out.err = w.judge(ctx, rules, rule, v, at)
+			out.found, out.doubts, out.err = w.judge(ctx, rules, rule, watched, v, at)
 		default:
 			out.err = rename(rule, len(v), func(i int) *labels.Labels { return &v[i].Metric })
 		}
@@ -92,12 +92,13 @@ func (w *worker) checkSeries(rule *rulefile.Rule, n int) error {
 }
 
 // judge returns outcome.found and outcome.doubts for the result of an alerting rule.
-func (w *worker) judge(ctx context.Context, rules *tenantRules, rule *rulefile.Rule, v promql.Vector, at time.Time) ([]alert, map[string]doubt, error) {
+func (w *worker) judge(ctx context.Context, rules *tenantRules, rule *rulefile.Rule, watched *watchedRule, v promql.Vector, at time.Time) ([]alert, map[string]doubt, error) {
 	kept, hushed := w.withoutRefuted(rule.Key, v)
 	found, err := w.alertsOf(ctx, rules, rule, kept, at)
 	if err != nil {
 		return nil, nil, err
 	}
+	w.setHeld(watched, found, kept, at)
 	doubts := w.checkCalls(ctx, rules, rule, found, at)
 	if len(doubts) == 0 {
 		return found, nil, nil

@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,18 +16,16 @@ import (
 	"github.com/clewtrace/clew/internal/wait"
 )
 
-// One goroutine repeats the evaluations that have missed spans (package late), so the regular ones never wait for that.
+// One goroutine repeats the evaluations that have missed spans (package late), so that takes at most one of the slots.
 
 const (
 	// tallyLead is how long before the evaluations of a minute the tally should be done. Otherwise they are repeated. It
 	// is short enough for both to share one read of the manifest.
 	tallyLead = 3 * time.Second
-	// turnTime is how long one rule may go on to repeat evaluations before the next has its turn.
-	turnTime = 2 * time.Second
+	// The rules with due evaluations share roundTime in each minute, but each gets minTurn. So does one that learns its past.
+	roundTime, minTurn = 30 * time.Second, 2 * time.Second
 	// One query repeats firstPiece evaluations, and each further one twice as many, up to maxPiece.
 	firstPiece, maxPiece = 16, 1024
-	// A new rule learns its past with at most maxLearnedQueries, and for at most maxLearned evaluations.
-	maxLearnedQueries, maxLearned = 60, 1440
 	// maxRecorded bounds the sum of late.Record.Size for a tenant.
 	maxRecorded = 100_000
 )
@@ -50,21 +49,24 @@ func (w *worker) watchLate(ctx context.Context, rules *tenantRules, watched map[
 			return
 		}
 		next := w.nextTally(began)
-		if err != nil {
-			next = time.Now().Add(backoff.Next())
-		} else {
+		if err == nil {
 			backoff.Reset()
-			previous = w.markDue(watched, tally, previous)
+		} else if retry := time.Now().Add(backoff.Next()); retry.Before(next) {
+			next = retry
 		}
+		if tally != nil {
+			previous = w.markDue(watched, tally, err == nil, previous)
+		}
+		turn := w.turnTime()
 		for _, key := range slices.Sorted(maps.Keys(watched)) {
-			problem := err
-			if err == nil {
-				problem = w.takeTurn(ctx, rules, watched[key])
+			var own error
+			if tally != nil {
+				own = w.takeTurn(ctx, rules, watched[key], turn)
 			}
 			if ctx.Err() != nil {
 				return
 			}
-			w.noteLateError(watched[key], problem)
+			w.noteLateError(watched[key], cmp.Or(err, own))
 		}
 		if !wait.Sleep(ctx, min(time.Until(next), 2*time.Minute)) { // the clock may have been set back
 			return
@@ -80,20 +82,32 @@ func (w *worker) nextTally(began time.Time) time.Time {
 	return floor(began.Add(most-offset), time.Minute).Add(time.Minute + offset - lead)
 }
 
+// tally returns both results if the answer is incomplete.
 func (w *worker) tally(ctx context.Context) (t *late.Tally, err error) {
+	old := w.snapshot().Tally
 	w.withLimits(ctx, func(ctx context.Context) {
-		a, failure := w.o.Querier.Rollups(ctx, w.id, late.Request(time.Now()))
+		req := late.Request(time.Now())
+		a, failure := w.o.Querier.Rollups(ctx, w.id, req)
 		if failure != nil {
 			err = reasonOf(ctx, failure)
 			return
 		}
-		t = late.NewTally(a)
+		t, err = late.NewTally(req, a, old), lastingGap(describeGap(&a.Completeness))
 	})
 	return t, err
 }
 
+// lastingGap returns the error for what an answer lacks. The spans of a replay count as arriving, like those that are
+// sent right after a start.
+func lastingGap(lacks string) error {
+	if lacks == "" || lacks == replayingGap {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", errIncomplete, lacks)
+}
+
 // markDue stores a tally, and marks the evaluations that have missed what it adds.
-func (w *worker) markDue(watched map[string]*watchedRule, tally *late.Tally, previous arrivals) arrivals {
+func (w *worker) markDue(watched map[string]*watchedRule, tally *late.Tally, isComplete bool, previous arrivals) arrivals {
 	of := w.o.Limits.Of(w.id)
 	w.stateMu.Lock()
 	defer w.stateMu.Unlock()
@@ -102,10 +116,15 @@ func (w *worker) markDue(watched map[string]*watchedRule, tally *late.Tally, pre
 		found.changes = tally.Since(w.state.Tally)
 	}
 	w.state.Tally = tally
-	for key, r := range w.state.Late {
-		rule := watched[key]
-		if r.Query != rule.query(of) || rule.Time(r.Known.Last).After(found.at) { // or the clock was set back
+	for key, rule := range watched {
+		r, query := w.state.Late[key], rule.query(of)
+		if r == nil || r.Query != query || rule.Time(r.Known.Last).After(found.at) { // or the clock was set back
 			w.forgetPast(key)
+			if !isStepwise(rule.rule) {
+				w.state.Late[key] = late.NewRecord(&rule.Rule, query, nil, found.at)
+			} else if isComplete {
+				w.state.Late[key] = late.NewRecord(&rule.Rule, query, tally, found.at)
+			}
 			continue
 		}
 		if rule.readsObjectives && len(previous.changes) > 0 { // their ledgers have these spans by now
@@ -149,29 +168,36 @@ func (w *worker) setRecord(key string, r *late.Record) {
 	w.state.Late[key] = r
 }
 
-// takeTurn repeats the due evaluations of a rule, newest first. A new rule learns its past instead.
-func (w *worker) takeTurn(ctx context.Context, rules *tenantRules, rule *watchedRule) (err error) {
+// turnTime returns how long a rule may go on to repeat evaluations before the next has its turn.
+func (w *worker) turnTime() time.Duration {
+	due := 0
+	for _, r := range w.snapshot().Late {
+		if len(r.Due) > 0 {
+			due++
+		}
+	}
+	return min(max(roundTime/time.Duration(max(due, 1)), minTurn), w.cfg.Timeout/2)
+}
+
+// takeTurn repeats the due evaluations of a rule, and then learns those before it. Both go from the newest to the oldest.
+func (w *worker) takeTurn(ctx context.Context, rules *tenantRules, rule *watchedRule, turn time.Duration) (err error) {
 	r := w.recordOf(rule.rule.Key)
-	if r != nil && r.Next().Len() <= 0 {
+	if r == nil || r.Next().Len() <= 0 && len(r.Unlearned) == 0 {
 		return nil
 	}
-	w.withLimits(ctx, func(limited context.Context) {
-		if r == nil {
-			r = w.learnPast(limited, rule)
-			if ctx.Err() == nil {
-				w.stateMu.Lock()
-				defer w.stateMu.Unlock()
-				w.setRecord(rule.rule.Key, r)
-			}
-			return
-		}
+	w.withLimits(ctx, func(ctx context.Context) {
 		began := time.Now()
-		for size := int64(firstPiece); err == nil && r.Next().Len() > 0; size *= 2 {
-			if time.Since(began) > turnTime {
+		for size := int64(firstPiece); err == nil; size = min(2*size, maxPiece) {
+			switch due := r.Next(); {
+			case due.Len() > 0 && time.Since(began) > turn:
 				err = errBehind
+			case due.Len() > 0:
+				err = w.revise(ctx, rules, rule, w.newest(rule, due, size))
+			case len(r.Unlearned) > 0 && time.Since(began) <= minTurn:
+				err = w.learn(ctx, rule, w.newest(rule, r.Unlearned[len(r.Unlearned)-1], size))
+			default:
 				return
 			}
-			err = w.revise(limited, rules, rule, w.newest(rule, r.Next(), size))
 			r = w.recordOf(rule.rule.Key)
 		}
 	})
@@ -180,30 +206,26 @@ func (w *worker) takeTurn(ctx context.Context, rules *tenantRules, rule *watched
 
 // newest returns the last of some evaluations: up to size, if one query can repeat so many.
 func (w *worker) newest(rule *watchedRule, among late.Range, size int64) late.Range {
-	size = min(size, maxPiece, int64(w.own.longestRead(w.id)/rule.Step))
+	size = min(size, int64(w.own.longestRead(w.id)/rule.Step))
 	if size < 1 || isStepwise(rule.rule) {
 		size = 1
 	}
 	return late.Range{First: max(among.First, among.Last-size+1), Last: among.Last}
 }
 
-// learnPast returns the first record of a rule. Without it, any late span would raise the alerts of the time before the
-// rule. What it cannot learn counts as not found, so that no alert is lost.
-func (w *worker) learnPast(ctx context.Context, rule *watchedRule) *late.Record {
-	began := time.Now()
-	rest := rule.Past(began)
-	r := &late.Record{Query: rule.query(w.o.Limits.Of(w.id)), Known: rest}
-	rest.First = max(rest.First, rest.Last-maxLearned)
-	for n := 0; n < maxLearnedQueries && rest.Len() > 0 && time.Since(began) <= turnTime && r.Size < maxRecorded; n++ {
-		piece := w.newest(rule, rest, firstPiece<<min(n, 16))
-		past, err := w.repeat(ctx, rule, piece)
-		if err != nil {
-			break
-		}
-		r = r.Enter(piece, past.results, began)
-		rest.Last = piece.First - 1
+// learn records what a rule would have found before it existed.
+func (w *worker) learn(ctx context.Context, rule *watchedRule, piece late.Range) error {
+	past, err := w.repeat(ctx, rule, piece)
+	if err != nil {
+		return err
 	}
-	return r
+	if err := lastingGap(past.lacks); err != nil {
+		return err
+	}
+	w.stateMu.Lock()
+	defer w.stateMu.Unlock()
+	w.setRecord(rule.rule.Key, w.state.Late[rule.rule.Key].Enter(piece, past.results, time.Now()))
+	return nil
 }
 
 // repeated is the answer for some past evaluations.
@@ -296,6 +318,18 @@ func (w *worker) withoutRefuted(key string, v promql.Vector) (kept, hushed promq
 		}
 	}
 	return kept, hushed
+}
+
+// setHeld sets Held of the alerts that a regular evaluation has made of some samples. rule may be nil.
+func (w *worker) setHeld(rule *watchedRule, found []alert, v promql.Vector, at time.Time) {
+	if rule == nil || !floor(at, rule.Step).Equal(at) {
+		return
+	}
+	if r := w.recordOf(rule.rule.Key); r != nil {
+		for i, s := range v {
+			found[i].Held = r.Held(&rule.Rule, labels.StableHash(s.Metric), rule.Number(at))
+		}
+	}
 }
 
 // enterFound adds the result of a regular evaluation to the record of its rule, which may be nil.

@@ -3,7 +3,6 @@ package ruler
 import (
 	"fmt"
 	"hash/fnv"
-	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/promql/parser"
@@ -16,6 +15,9 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
+
+// stateBound is late.Rule.Bound for the series of objectives and alerts, which are kept for only an hour.
+const stateBound = objective.History - 2*lookback
 
 // watchedRule is an alerting rule whose results depend on spans.
 type watchedRule struct {
@@ -42,9 +44,6 @@ func watchedRules(set *rulefile.Set, metrics *limits.Metrics) map[string]*watche
 		w.Reach = w.gather(set, rule, map[*rulefile.Rule]time.Duration{})
 		w.Relates = w.Relates || hintsOf(set, rule, metrics, false).edges
 		w.Exceeds = thresholdOf(rule)
-		if w.readsObjectives {
-			w.Bound = objective.History - 2*lookback
-		}
 		if w.readsSpans || w.readsObjectives {
 			all[rule.Key] = w
 		}
@@ -81,8 +80,11 @@ func (w *watchedRule) gather(set *rulefile.Set, rule *rulefile.Rule, reaches map
 		case len(recording) > 0:
 		case named(rulefile.MetricBurnRate) || named(rulefile.MetricBudgetLeft):
 			w.readsObjectives = true
+			w.Bound = stateBound
 			own = objective.History
-		case !slices.ContainsFunc([]string{rulefile.MetricAlerts, promeval.MetricIncident, promeval.MetricDeployment}, named):
+		case named(rulefile.MetricAlerts):
+			w.Bound = stateBound
+		case !named(promeval.MetricIncident) && !named(promeval.MetricDeployment):
 			w.readsSpans = true
 			own = time.Minute // a range is rounded
 		}

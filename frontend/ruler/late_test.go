@@ -109,6 +109,52 @@ func TestRunningJobsAreNotAbsent(t *testing.T) {
 	}
 }
 
+func TestLateSpansCountTowardsFor(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.writeAlert(failedCalls+" > 0", "for: 4m")
+		l.start(nil)
+		l.until(2)
+		l.calls(tenant.Single, 0, 1, 1, lasting(failed, 2))
+		l.wantFiring(4, "")
+		l.wantFiring(5, "A")
+	})
+}
+
+// TestTrueAlertWithARefutedValue has a failure that is alone only until long calls end, and then one that stays alone.
+func TestTrueAlertWithARefutedValue(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.writeAlert("({ status = error } | rate()) / ({ } | rate()) > 0.5", "")
+		l.start(nil)
+		l.calls(tenant.Single, 1, 2, 1, failed)
+		l.wantFiring(2, "A")
+		l.calls(tenant.Single, 1, 2, 2, lasting(good, 2))
+		l.wantFiring(3, "")
+		l.calls(tenant.Single, 3, 4, 1, failed)
+		l.wantFiring(6, "A")
+	})
+}
+
+func TestNewRulesRaiseNoOldAlert(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.writeAlert("{ status = error } | count_over_time() > 0", "range: 5m")
+		l.write("b.yaml", "objectives: [{service: shop, target: 99%, window: 6h}]")
+		l.calls(tenant.Single, -4*24*60, -720, 1, good)
+		l.calls(tenant.Single, -720, -719, 20, failed)
+		l.calls(tenant.Single, -100, 20, 1, good)
+		l.spans.lacking = true
+		l.start(nil)
+		l.until(1)
+		l.spans.do(func() { l.spans.lacking = false })
+		l.wantFiring(3, "")
+		l.write("b.yaml", "objectives: [{service: shop, target: 99%, window: 30d}]")
+		l.calls(tenant.Single, -720, -719, 1, lasting(span{service: "other"}, 723))
+		l.wantFiring(5, "")
+	})
+}
+
 func TestLateSpansRaiseNoOldAlert(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
@@ -170,11 +216,12 @@ func (q withoutPast) Rollups(ctx context.Context, id tenant.ID, req *rollups.Req
 func TestRuleThatMayMissLateSpansIsNotHealthy(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
-		before := rollups.Of(l.began) - 200
+		var before rollups.Minute
 		l.querier = withoutPast{l.spans, &before}
 		l.writeAlert(`sum by (span_name) (increase(traces_spanmetrics_calls_total{status_code="STATUS_CODE_ERROR"}[5m])) > 0`, "")
 		r, _ := l.start(nil)
 		l.until(1)
+		l.spans.do(func() { before = rollups.Of(l.began) - 200 })
 		old := failed
 		old.name = "old"
 		l.calls(tenant.Single, -300, -299, 1, old)

@@ -27,7 +27,7 @@ func newMetrics(reg prometheus.Registerer) metrics {
 		posts:       counter("clew_ruler_notifications_total", "Times that the alerts of a tenant were sent to an Alertmanager, by result: ok or failed.", "alertmanager", "result"),
 		unsaved:     counter("clew_ruler_save_failures_total", "Times that the state of a tenant's alerts and SLOs could not be saved.", "tenant"),
 		alerts:      f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_alerts", Help: "Alerts of the tenants whose rules this process evaluates, by state: pending or firing."}, []string{"tenant", "state"}),
-		failing:     f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_failing_rules", Help: "Rules whose last evaluation failed or had an incomplete answer. Their alerts stay as they were."}, []string{"tenant"}),
+		failing:     f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_failing_rules", Help: "Rules whose last evaluation failed or had an incomplete answer, so that their alerts stay as they were, and rules that may miss late spans."}, []string{"tenant"}),
 		silent:      f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_rules_without_calls", Help: "Rules and SLOs that name an operation, a peer or an environment that has had no calls for a long time, and SLOs that never had a call."}, []string{"tenant"}),
 		seconds:     f.NewHistogram(prometheus.HistogramOpts{Name: "clew_ruler_evaluation_seconds", Help: "Duration of one evaluation of a rule or an SLO.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 9)}),
 		stale:       f.NewGauge(prometheus.GaugeOpts{Name: "clew_ruler_files_stale", Help: "1 while rule files are invalid and the previous rules are in use."}),

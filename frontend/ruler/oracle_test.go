@@ -127,7 +127,7 @@ func (a *oracleAlert) must(w world, now int) (onTime, late bool) {
 	for at := 1; at < now; at++ {
 		late = late || !a.holds(w, at, now-1) && a.lasts(w, at, now-1, now)
 	}
-	return onTime, late
+	return onTime, late || a.lasts(w, now, now, now)
 }
 
 // may reports whether the alert has a reason to fire: it holds now, or it did for spans that have arrived lately.
@@ -213,13 +213,13 @@ func (l *lab) checkAlerts(all []sentSpan, now int) (onTime, late, quiet int) {
 				onTime++
 			case isLate:
 				late++
-			case a.may(w, now):
+			case a.may(w, now), a.may(w, now-1): // an alert may wait a minute to see whether its calls have vanished
 				want = firing[name]
 			default:
 				quiet++
 			}
 			if firing[name] != want {
-				l.Fatalf("minute %d: %s fires: %t; it must on time: %t, and late: %t\n%+v", now, name, firing[name], isOnTime, isLate, w)
+				l.Fatalf("minute %d: %s fires: %t; it must on time: %t, and late: %t", now, name, firing[name], isOnTime, isLate)
 			}
 			delete(firing, name)
 		}

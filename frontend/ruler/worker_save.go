@@ -64,11 +64,11 @@ func drain(c chan struct{}) bool {
 
 func (w *worker) measure(s *state) {
 	alerts, failing := map[string]float64{"pending": 0, "firing": 0}, 0.0
-	for _, rs := range s.Rules {
+	for key, rs := range s.Rules {
 		for i := range rs.Alerts {
 			alerts[rs.Alerts[i].state()]++
 		}
-		if rs.Error != "" {
+		if r := s.Late[key]; rs.Error != "" || r != nil && r.Error != "" {
 			failing++
 		}
 	}

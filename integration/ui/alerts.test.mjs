@@ -157,8 +157,8 @@ test('an objective is created from an operation', async () => {
   await row(name).waitFor();
   await link('Create SLO').click();
   await button('Next').click();
-  await page.getByText(/^Proposed: 8[05] %, because 8[5-7][.\d]* % of 5\d\d recent calls were good/).waitFor();
-  assert.match(await page.getByLabel('Good calls').inputValue(), /^8[05]$/);
+  await page.getByText(/^Proposed: 99\.5 %, because 100 % of [34]\d\d calls in calm times were good/).waitFor();
+  assert.equal(await page.getByLabel('Good calls').inputValue(), '99.5');
   await page.getByLabel('Good calls').fill('99');
   await page.getByLabel('Faster than').fill('0.3 s');
   await verdict(/would have fired \d times.* were good/);

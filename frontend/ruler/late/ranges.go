@@ -54,7 +54,8 @@ type Rule struct {
 	Step, Offset time.Duration
 	// Reach is for how long after its start a span affects the evaluations.
 	Reach time.Duration
-	// Relates is set if a span also decides how the others of its trace count.
+	// Relates is set if a span also decides how the others of its trace count. Those that start during it, or up to a minute
+	// before, are counted again.
 	Relates bool
 	// Bound is how far back evaluations can be repeated.
 	Bound time.Duration
@@ -77,11 +78,11 @@ func (r *Rule) Past(now time.Time) Range {
 // affected returns those of some evaluations that count the spans of changes.
 func (r *Rule) affected(changes []Change, among Range) (out []Range) {
 	for _, c := range changes {
-		last := c.Last.Add(r.Reach)
-		if r.Relates {
-			last = last.Add(c.Longest)
+		first, last := c.First, c.Last.Add(r.Reach)
+		if r.Relates && c.Last.Before(r.Time(among.Last)) {
+			first, last = first.Add(-time.Minute), last.Add(c.Longest)
 		}
-		out = append(out, Range{First: max(among.First, r.Number(c.First.Add(-1))+1), Last: min(among.Last, r.Number(last))})
+		out = append(out, Range{First: max(among.First, r.Number(first.Add(-1))+1), Last: min(among.Last, r.Number(last))})
 	}
 	return out
 }

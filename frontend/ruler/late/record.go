@@ -14,7 +14,11 @@ type Record struct {
 	Query uint64
 	// Known are the evaluations that can be repeated, and of which none was skipped unnoticed.
 	Known Range
-	Found map[uint64]spells `cbor:",omitempty"`
+	// Born is the first evaluation of the rule itself. Unlearned are the earlier ones whose results are not known yet, in
+	// order. Without those results, any late span would raise the alerts of the time before the rule.
+	Born      int64
+	Unlearned []Range           `cbor:",omitempty"`
+	Found     map[uint64]spells `cbor:",omitempty"`
 	// Size is the number of spells in Found, which take about 40 bytes each.
 	Size int `cbor:",omitempty"`
 	// Due are the evaluations to repeat, in order.
@@ -51,6 +55,16 @@ type News struct {
 	Length time.Duration
 }
 
+// NewRecord returns that of a new rule. If withSpans is not nil, only the evaluations that count its spans are learned.
+func NewRecord(rule *Rule, query uint64, withSpans *Tally, now time.Time) *Record {
+	past := rule.Past(now)
+	r := &Record{Query: query, Known: past, Born: past.Last, Unlearned: union([]Range{past})}
+	if withSpans != nil {
+		r.Unlearned = union(rule.affected(withSpans.All(), past))
+	}
+	return r
+}
+
 // Next returns the newest due evaluations, which may be none. It leaves out one that may still be running.
 func (r *Record) Next() Range {
 	for _, due := range slices.Backward(r.Due) {
@@ -65,9 +79,18 @@ func (r *Record) Next() Range {
 func (r Record) Mark(rule *Rule, changes []Change, at time.Time) *Record {
 	past := rule.Past(at)
 	past.First = max(past.First, r.Known.First)
-	r.Due = union(append(rule.affected(changes, past), r.Due...))
+	due := append(rule.affected(changes, past), r.Due...)
 	r.Refuted = maps.Clone(r.Refuted)
-	maps.DeleteFunc(r.Refuted, func(_ uint64, old refutation) bool { return old.isOver(at) })
+	for series, old := range r.Refuted {
+		if old.isOver(at) { // what is still hushed may have been true
+			due = append(due, r.Found[series].hushed()...)
+			delete(r.Refuted, series)
+		}
+	}
+	r.Due = union(due)
+	for _, unlearned := range r.Unlearned {
+		r.Due = subtract(r.Due, unlearned)
+	}
 	return r.Forget(past.First)
 }
 
@@ -78,13 +101,13 @@ func (r Record) MarkSkipped(rule *Rule, t *Tally, at time.Time) *Record {
 	if skipped.Len() <= 1 { // the latest may still be running
 		return &r
 	}
-	assumed := map[uint64]spells{}
+	found := maps.Clone(r.Found)
 	for series, all := range r.Found {
 		if contains(all.lasting(rule), r.Known.Last) {
-			assumed[series] = spells{{When: skipped, Low: -math.MaxFloat64, High: math.MaxFloat64}}
+			found[series] = all.replace(skipped, spells{{When: skipped, Low: -math.MaxFloat64, High: math.MaxFloat64}})
 		}
 	}
-	r.replace(skipped, assumed)
+	r.setFound(found)
 	r.Due = union(append(rule.affected(t.All(), skipped), r.Due...))
 	r.Known.Last = skipped.Last
 	return &r
@@ -98,6 +121,7 @@ func (r Record) Forget(before int64) *Record {
 	old := Range{First: math.MinInt64 / 2, Last: before - 1}
 	r.Known.First = before
 	r.Due = subtract(r.Due, old)
+	r.Unlearned = subtract(r.Unlearned, old)
 	r.replace(old, nil)
 	return &r
 }
@@ -115,6 +139,10 @@ func (r *Record) replace(evaluations Range, with map[uint64]spells) {
 			found[series] = spells{}.replace(evaluations, all)
 		}
 	}
+	r.setFound(found)
+}
+
+func (r *Record) setFound(found map[uint64]spells) {
 	r.Found = found
 	r.Size = 0
 	for _, all := range found {
@@ -136,6 +164,20 @@ func (r *Record) Hushes(series uint64, value float64, now time.Time) bool {
 	return ok && refuted.Value == plain(value) && !refuted.isOver(now)
 }
 
+// Held returns for how long a series has been found without a break, if an evaluation finds it too. That is longer than its
+// alert knows if late spans have shown the beginning.
+func (r *Record) Held(rule *Rule, series uint64, n int64) time.Duration {
+	first := n
+	for first > r.Born {
+		before, found := r.Found[series].at(first - 1)
+		if !found || before.Hushed {
+			break
+		}
+		first = max(before.When.First, r.Born)
+	}
+	return time.Duration(n-first) * rule.Step
+}
+
 // Enter returns a record with the results of some evaluations, whose alerts need not be raised.
 func (r Record) Enter(evaluations Range, results Results, now time.Time) *Record {
 	with := make(map[uint64]spells, len(results))
@@ -147,6 +189,7 @@ func (r Record) Enter(evaluations Range, results Results, now time.Time) *Record
 		}
 	}
 	r.replace(evaluations, with)
+	r.Unlearned = subtract(r.Unlearned, evaluations)
 	if evaluations.First <= r.Known.Last+1 {
 		r.Known.Last = max(r.Known.Last, evaluations.Last)
 	}
@@ -177,11 +220,8 @@ const rounding = 1e-9
 // isNews reports whether an evaluation had not found a series, or whether the late spans alone exceed the threshold.
 func (r *Record) isNews(rule *Rule, series uint64, p Point) bool {
 	was, found := r.Found[series].at(p.Number)
-	switch {
-	case !found:
+	if !found || was.Hushed {
 		return true
-	case was.Hushed:
-		return was.High != plain(p.Value)
 	}
 	gain := p.Value - was.High
 	return rule.Exceeds != nil && gain > rounding*math.Abs(p.Value) && rule.Exceeds(gain)

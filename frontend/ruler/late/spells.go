@@ -63,6 +63,15 @@ func (s *spell) absorb(next spell) bool {
 	return true
 }
 
+func (all spells) hushed() (evaluations []Range) {
+	for _, s := range all {
+		if s.Hushed {
+			evaluations = append(evaluations, s.When)
+		}
+	}
+	return evaluations
+}
+
 // lasting returns the evaluations that have found the series without a break, and for long enough to fire.
 func (all spells) lasting(rule *Rule) []Range {
 	runs := make([]Range, len(all))

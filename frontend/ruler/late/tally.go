@@ -49,8 +49,9 @@ func Request(now time.Time) *rollups.Request {
 	return &rollups.Request{From: rollups.Of(now.Add(-Bound - time.Minute)), To: rollups.Of(now) + 1, Step: 1, By: rollups.ByState, Durations: true}
 }
 
-// NewTally adds up an answer. It may be incomplete: what it lacks is a change once it is back.
-func NewTally(a *rollups.Answer) *Tally {
+// NewTally adds up an answer. If that is incomplete, the totals of an earlier tally stay where they are higher, so that
+// spans do not seem to arrive when they can be read again. old may be nil.
+func NewTally(req *rollups.Request, a *rollups.Answer, old *Tally) *Tally {
 	t := &Tally{Totals: map[slot]total{}}
 	for _, s := range a.Series {
 		for i := range s.Points {
@@ -64,6 +65,13 @@ func NewTally(a *rollups.Answer) *Tally {
 			sum.Errors += uint64(p.Errors)
 			sum.Seconds += p.Durations.Seconds()
 			t.Totals[at] = sum
+		}
+	}
+	if old != nil && !a.Completeness.Complete() {
+		for at, was := range old.Totals {
+			if rollups.Minute(at/2) >= req.From && was.Spans > t.Totals[at].Spans {
+				t.Totals[at] = was
+			}
 		}
 	}
 	return t

@@ -19,6 +19,9 @@ type Missed struct {
 // have lost their minutes are judged at full hours.
 func (o *Objective) Missed(fast bool, old, l *Ledger, since rollups.Minute) (m Missed, found bool) {
 	changed := false
+	if since = max(since, old.From); old.Weighted != nil { // what it has not counted has not arrived since
+		since = max(since, old.Weighted.From)
+	}
 	for from := since - since%hour; from+1 < l.To; {
 		at := from + 1
 		if from < l.Fine {
