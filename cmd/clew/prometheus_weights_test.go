@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/promql"
 
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -36,7 +37,8 @@ func TestPromQLOfSampledSpans(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		bruteForce := promeval.New(promeval.DefaultConfig(), promeval.Options{Source: rollupstest.Traces(traces), Limits: of})
+		counted := traffic.WithFailedConnections{Calls: rollupstest.Traces(traces), Stored: rollupstest.Traces(traces), Limits: of}
+		bruteForce := promeval.New(promeval.DefaultConfig(), promeval.Options{Source: counted, Limits: of})
 		runFor(t, c, func(addr map[string]string) {
 			for i, half := range [][][]byte{spans[:len(spans)/2], spans[len(spans)/2:]} {
 				if code, answer := send(t, "POST", "http://"+addr["ports.otlp_http"]+"/v1/traces", string(bytes.Join(half, nil)), "Content-Type", "application/x-protobuf"); code != 200 {
