@@ -26,6 +26,12 @@ func (p *process) buildRemoteWrite(context.Context) error {
 			policy := retention.Policy{Default: retention.OrForever(p.c.Compactor.RetentionOf(id)), Lists: []retention.Rules{{List: p.c.Compactor.RulesOf(rules.File(), id)}}}
 			return policy.Shortest()
 		},
+		ReadManifest: func(ctx context.Context, id tenant.ID) (err error) {
+			if p.manifests != nil && p.store.Local() {
+				_, err = p.manifests.Read(ctx, id, time.Hour)
+			}
+			return err
+		},
 		Logger: p.component("remote_write"), Registerer: p.reg,
 	})
 	if err == nil && p.store != nil { // also without targets, because their states may remain

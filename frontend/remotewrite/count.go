@@ -49,6 +49,8 @@ type counter struct {
 	masked      map[string]string
 	maskedBytes int
 	restUntil   time.Time // no check of the days begins earlier
+	// mayHaveMoved is set if the edges of the hours must be read before the next samples are sent.
+	mayHaveMoved bool
 }
 
 // query runs one rollup request. gap is the reason why the answer is incomplete, if it is.
@@ -150,6 +152,7 @@ func (c *counter) advance(ctx context.Context, to rollups.Minute, acceptGap bool
 		}
 	}
 	for _, t := range again {
+		c.mayHaveMoved = c.mayHaveMoved || c.mayTakeOlderCalls(t)
 		c.refresh(lastMinute, t, false)
 	}
 	if to > last {
@@ -241,11 +244,15 @@ func (c *counter) lookBack(ctx context.Context, round int, lateness time.Duratio
 	var errs []error
 	for tier := hours; tier < tiers; tier++ {
 		began := time.Now()
-		if round%reviewEvery[tier] != 0 || tier == days && began.Before(c.restUntil) {
+		urgent := tier == hours && c.mayHaveMoved
+		if !urgent && round%reviewEvery[tier] != 0 || tier == days && began.Before(c.restUntil) {
 			continue
 		}
 		due := c.edges[0]-c.edges[tier+1] >= keep[tier]+agingStep
-		err := c.review(ctx, tier, due || round%agingStep == 0)
+		err := c.review(ctx, tier, due || urgent || round%agingStep == 0)
+		if urgent && err == nil {
+			c.mayHaveMoved = false
+		}
 		if err == nil && due {
 			err = c.moveOldest(ctx, tier, min(c.edges[0]-keep[tier], c.edges[tier]))
 		}
@@ -254,6 +261,27 @@ func (c *counter) lookBack(ctx context.Context, round int, lateness time.Duratio
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// switchToWeights turns weights on without making any minute final, if none has a sampled span. They then count the
+// same, so their late spans can still be found. Otherwise configure changes the basis.
+func (c *counter) switchToWeights(ctx context.Context, acceptGap bool) error {
+	from, to := c.edges[tiers], c.edges[0]
+	if c.options.has(withWeights) || from == to {
+		return nil
+	}
+	a, gap, err := c.query(ctx, &rollups.Request{Subject: rollups.Operations, From: from, To: to, Step: uint32(to - from), Weighted: true})
+	switch {
+	case isRefusal(err), errors.Is(err, errOtherRules), gap != nil && acceptGap:
+		return nil
+	case err != nil || gap != nil:
+		return errors.Join(gap, err)
+	}
+	if !slices.ContainsFunc(a.Series, func(s rollups.Series) bool { return s.Total().Sampled > 0 }) {
+		c.options |= withWeights
+		c.rules = c.options.usedRules(a.Rules)
+	}
+	return nil
 }
 
 // configure applies the current settings of the target and the tenant, and reports whether the basis has changed.

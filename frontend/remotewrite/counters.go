@@ -161,6 +161,59 @@ func (c *counters) above(o *counters) *counters {
 	return more
 }
 
+// distribution points to the numbers of one histogram of some counters.
+type distribution struct {
+	buckets []*float64
+	sum     *float64
+}
+
+// distributions returns the classic and the native histograms.
+func (c *counters) distributions() (all []distribution) {
+	for at := atHistograms; at < len(c.classic); at += histogramWidth {
+		d := distribution{make([]*float64, buckets), &c.classic[at+buckets]}
+		for i := range d.buckets {
+			d.buckets[i] = &c.classic[at+i]
+		}
+		all = append(all, d)
+	}
+	for i, cell := range c.native {
+		if i == 0 || cell.key/keysPerHistogram != c.native[i-1].key/keysPerHistogram {
+			all = append(all, distribution{sum: new(float64)})
+		}
+		if d := &all[len(all)-1]; cell.isSum() {
+			d.sum = &c.native[i].value
+		} else {
+			d.buckets = append(d.buckets, &c.native[i].value)
+		}
+	}
+	return all
+}
+
+func (d distribution) count() (n float64) {
+	for _, b := range d.buckets {
+		n += *b
+	}
+	return n
+}
+
+// scaleTo changes the buckets, which have one sign, in proportion. They stay whole numbers if the count is one.
+func (d distribution) scaleTo(count float64) {
+	all := d.count()
+	if all == count || all == 0 {
+		return
+	}
+	whole := sameCount(count, math.Round(count)) && !slices.ContainsFunc(d.buckets, func(b *float64) bool { return !isWhole(*b) })
+	var seen, given float64
+	for _, b := range d.buckets {
+		seen += *b
+		upTo := seen / all * count
+		if whole {
+			upTo = math.Round(upTo)
+		}
+		*b, given = upTo-given, upTo
+	}
+}
+
 // sameCount reports whether two counts are equal except for rounding. The last digits of a weighted count
 // depend on the order in which a querier has added it up. Every span counts at least 1.
 func sameCount(a, b float64) bool {

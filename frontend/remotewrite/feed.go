@@ -116,6 +116,7 @@ func (f *feed) round(ctx context.Context, at time.Time) error {
 	if err != nil {
 		return err
 	}
+	f.settleVirtualNodes()
 	f.fitState()
 	var switched []*entry // that get other kinds of histograms
 	if f.kinds != kindsBefore {
@@ -206,6 +207,14 @@ func (f *feed) countOnce(ctx context.Context, at time.Time) (out countResult, er
 		}
 	}
 	target, metrics := f.to.client.Load(), &f.w.o.Limits(f.tenant).Metrics
+	failingSince := f.countErrors.Since()
+	acceptGap := !failingSince.IsZero() && time.Since(failingSince) >= f.w.cfg.MaxWait
+	if metrics.Weighted {
+		if err := f.switchToWeights(ctx, acceptGap); err != nil {
+			note(&f.countErrors, "count", err)
+			return out, err
+		}
+	}
 	if f.configure(&target.Target, metrics) && len(f.entries) > 0 {
 		f.log.Info("the settings of span metrics have changed; they apply from the next minute", "attributes", metrics.Attributes, "weighted", metrics.Weighted,
 			"histograms", target.Histograms, "name_label", target.NameLabel, "namespace_labels", target.NamespaceLabels)
@@ -218,8 +227,6 @@ func (f *feed) countOnce(ctx context.Context, at time.Time) (out countResult, er
 		f.rounds++
 		return countResult{unchanged: true}, nil
 	}
-	failingSince := f.countErrors.Since()
-	acceptGap := !failingSince.IsZero() && time.Since(failingSince) >= f.w.cfg.MaxWait
 	gap, err := f.advance(ctx, to, acceptGap)
 	if errors.Is(err, errOtherRules) { // the ledger has adopted them
 		gap, err = f.advance(ctx, to, acceptGap)

@@ -16,7 +16,6 @@ import (
 	"github.com/prometheus/client_golang/exp/api/remote"
 
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -233,24 +232,6 @@ func TestExpiry(t *testing.T) {
 		}
 		time.Sleep(settling)
 		w.exact(false)
-	})
-}
-
-// TestEdgeThatFalls has servers' spans come late, each time: the node that stood for them meanwhile
-// has the most calls that it had at once, not all.
-func TestEdgeThatFalls(t *testing.T) {
-	inBubble(t, "", func(w *world) {
-		w.start(nil)
-		for range 5 {
-			c := &call{subject: rollups.Edges, start: time.Now(), key: rollups.Key{Client: rollups.Node{Name: "web"}, Server: rollups.Node{Name: "shop", Kind: rollups.External}, Connection: rollups.VirtualNode}}
-			w.add(c, span("client", c.start))
-			time.Sleep(4 * time.Minute)
-			w.add(span("server", c.start))
-			w.change(func() { c.key.Server.Kind, c.key.Connection = rollups.Service, rollups.Direct })
-			time.Sleep(6 * time.Minute)
-		}
-		w.wantIncrease(1, promnames.MetricRequests, "virtual_node")
-		w.wantIncrease(1+5, promnames.MetricRequests)
 	})
 }
 

@@ -41,6 +41,8 @@ type entry struct {
 	bytes     int     // what it counts in ledger.bytes
 	claimed   float64 // the calls that it was added for, which may be in an overflow's total
 	successor *entry  // the overflow that took over when it was evicted
+	// owes has the calls that a virtual node has counted for other edges; see moves.go.
+	owes []change
 }
 
 // ledger holds the counters of one tenant for one target.
@@ -139,18 +141,17 @@ func (t *table) countersOf(e *entry) *counters {
 
 // refresh adds the changes in a tier to the totals, and reports whether the number of calls has decreased.
 //
-// Calls that have disappeared have either expired or turned out to belong to another edge. If expired is set,
-// they stay in the totals. Otherwise the total falls below the sent value, and the next calls fill the
-// difference.
+// Calls that have moved to another entry count once; see moves.go. Other calls that have disappeared stay in the totals
+// if expired is set. Otherwise the total falls below the sent value, and the next calls fill the difference.
 func (l *ledger) refresh(tier int, t *table, expired bool) (fewer bool) {
 	heirs := l.prepare(t)
 	for _, e := range heirs {
 		l.surrender(e, tier)
 	}
 	l.inherit(tier, t)
-	// Other rules move calls between edges. Those calls are not new, so no total changes.
-	moved := t.subject == rollups.Edges && l.otherGraph&(1<<tier) != 0
-	changes := map[*entry]*counters{}
+	// Other rules find other calls among the same spans. Those calls are not new, so no total changes.
+	otherRules := t.subject == rollups.Edges && l.otherGraph&(1<<tier) != 0
+	var changes []change
 	for _, e := range l.entries {
 		if e.subject != t.subject {
 			continue
@@ -161,26 +162,23 @@ func (l *ledger) refresh(tier int, t *table, expired bool) (fewer bool) {
 		} else {
 			now.raiseTo(was)
 		}
-		change := now.clone()
-		change.subtract(was)
-		if fewer = fewer || change.calls() < 0; expired {
-			change.dropNegative()
-		}
+		c := changeOf(e, was, now)
+		fewer = fewer || c.by.calls() < 0
 		e.tier[tier] = now
-		if !moved {
-			changes[e] = change
+		if !otherRules {
+			changes = append(changes, c)
 		}
 	}
-	if t.subject == rollups.Edges && l.outdated&(1<<tier) != 0 {
-		keepGrowth(changes)
-	}
-	for e, change := range changes {
-		e.total.add(change)
-	}
-	if moved && t.complete {
-		l.otherGraph &^= 1 << tier
+	matchMoves(changes, alike[t.subject], keepMoved)
+	recounted := t.subject == rollups.Edges && l.outdated&(1<<tier) != 0
+	for _, c := range changes {
+		if expired || recounted {
+			c.by.dropNegative()
+		}
+		c.total.add(c.by)
 	}
 	if t.subject == rollups.Edges && t.complete {
+		l.otherGraph &^= 1 << tier
 		l.outdated &^= 1 << tier
 	}
 	l.noteOutdated(t, tier)
@@ -193,23 +191,6 @@ func (l *ledger) refresh(tier int, t *table, expired bool) (fewer bool) {
 func (l *ledger) noteOutdated(t *table, tier int) {
 	if t.outdated {
 		l.outdated |= 1 << tier
-	}
-}
-
-// keepGrowth is for changes that may come from a new count of outdated blocks, which moves calls between edges. Late calls
-// look the same, and must not be lost. So the edges that have grown share the growth of all edges together.
-func keepGrowth(changes map[*entry]*counters) {
-	var net, gained float64
-	for _, change := range changes {
-		net += change.calls()
-		gained += max(change.calls(), 0)
-	}
-	for e, change := range changes {
-		if net <= 0 || change.calls() <= 0 {
-			delete(changes, e)
-			continue
-		}
-		change.combine(change, func(own, _ float64, _ bool) float64 { return own * net / gained })
 	}
 }
 
@@ -277,7 +258,7 @@ func (l *ledger) settle(b basis) {
 		}
 	}
 	for _, e := range l.entries {
-		e.inherits = 0
+		e.inherits, e.owes = 0, nil
 	}
 	for i := range l.edges {
 		l.edges[i] = l.edges[0]

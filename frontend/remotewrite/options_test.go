@@ -171,6 +171,37 @@ func TestWeights(t *testing.T) {
 	})
 }
 
+// TestUpgradeToWeights begins with the ledger that release 0.6.0 stores by default. No earlier call gets its weight
+// afterwards, and a tenant that does not sample loses no late span.
+func TestUpgradeToWeights(t *testing.T) {
+	for _, c := range []struct{ weight, want float64 }{{1, 130 + 1 + 2}, {8, 130 + 8}} {
+		inBubble(t, "name_label: span_name", func(w *world) {
+			p, began := w.start(nil), time.Now()
+			add := func(start time.Time) {
+				s := span("op", start)
+				s.weight = c.weight
+				w.add(s)
+			}
+			for range 130 {
+				add(time.Now())
+				time.Sleep(time.Minute)
+			}
+			time.Sleep(time.Minute)
+			p.kill()
+			w.useKeys("")
+			w.limits.Store(weighted())
+			w.start(nil)
+			add(time.Now())
+			time.Sleep(2 * time.Minute)
+			add(began)
+			add(began.Add(2 * time.Hour))
+			time.Sleep(settlingOfEdges)
+			w.wantAbout(c.want, calls)
+			w.wantLogged(0, "restart at 0")
+		})
+	}
+}
+
 func TestOptionalLabels(t *testing.T) {
 	for keys, want := range map[string][2]string{
 		"labels: {operation: own}":   {`operation="own", service="shop", span_kind="SPAN_KIND_SERVER", span_name="GET /{id}"`, `client="web", operation="own", server="shop"`},

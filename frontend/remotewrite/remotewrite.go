@@ -13,7 +13,7 @@
 // # Invariants
 //
 //   - Each span counts once. Counters are saved with their sample time before they are sent, and late spans are found
-//     by counting earlier minutes again.
+//     by counting earlier minutes again. A call that this shows under other labels is not sent again (moves.go).
 //   - A counter never decreases, except to 0. A receiver would take any other decrease for a reset, and would count the
 //     old values again.
 //   - IDs in names do not push out useful series. At max_series, a service that needs a new series takes it from a
@@ -63,6 +63,9 @@ type Options struct {
 	Source rollups.Source
 	Duties *duty.Runner
 	Limits func(tenant.ID) *limits.Limits
+	// ReadManifest, if not nil, is called before a state is loaded. The first read of a restored local store rebuilds its
+	// manifest, and so deletes the state.
+	ReadManifest func(context.Context, tenant.ID) error
 	// Retention returns how long the spans of a tenant are kept. 0, or a nil function, means forever.
 	Retention    func(tenant.ID) time.Duration
 	Multitenancy bool

@@ -20,6 +20,8 @@ import (
 //   - the watermark, a second object in the store (watermark.go);
 //   - what this process has saved itself, if it was running (progress);
 //   - the receiver, which rejects old samples as out of order (errReceiverAhead).
+//
+// A restore brings back the watermark too. It rebuilds the manifest, which deletes the state.
 
 // backfill is how far back the counters begin when a receiver first gets a tenant. A new tenant is
 // discovered only when its first block is stored, and its earlier spans must count.
@@ -59,6 +61,11 @@ func (d *destination) takeProgress(id tenant.ID) (p progress, ok bool) {
 
 // resume loads the state, or starts a new one.
 func (f *feed) resume(ctx context.Context) error {
+	if read := f.w.o.ReadManifest; read != nil {
+		if err := read(ctx, f.tenant); err != nil {
+			return err
+		}
+	}
 	// The watermark is written after the state and read before it, so a current state is never behind it.
 	marked, markedAt, err := f.readWatermark(ctx)
 	if err != nil {
@@ -97,6 +104,7 @@ func (f *feed) resume(ctx context.Context) error {
 func (f *feed) continueSaved(ctx context.Context, due time.Time) error {
 	_, attributes := f.w.o.Limits(f.tenant).Metrics.Dimensions()
 	f.retireUnmasked(attributes)
+	f.forgiveVirtualNodes()
 	f.savedAt, f.savedIdle = f.at, f.idle()
 	// bf2859b0 saves the state, but no watermarks.
 	hasEdges := func(e *entry) bool {

@@ -1,6 +1,7 @@
 package remotewrite
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -129,6 +131,39 @@ func TestLostStateCountsNothingTwice(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestRestoreOfTheStore restores a backup that is so old that the receiver cannot tell. Its manifest is rebuilt when it
+// is first read.
+func TestRestoreOfTheStore(t *testing.T) {
+	inBubble(t, "", func(w *world) {
+		traffic := func(minutes int) {
+			for range minutes {
+				w.add(span("op", time.Now()))
+				time.Sleep(time.Minute)
+			}
+			time.Sleep(2 * time.Minute)
+		}
+		p := w.start(nil)
+		traffic(10)
+		backup := w.backup("")
+		traffic(10)
+		p.kill()
+		time.Sleep(4 * time.Hour)
+		w.restore("", backup)
+		w.change(func() { w.calls = w.calls[:10] })
+		manifests, err := manifest.Open(&w.store, manifest.Options{})
+		must(t, err)
+		w.readManifest = func(ctx context.Context, id tenant.ID) error {
+			_, err := manifests.Rebuild(ctx, id, false)
+			return err
+		}
+		w.start(nil)
+		traffic(5)
+		if got := w.to.counted(calls); got != 25 {
+			t.Errorf("%v calls, want 25", got)
+		}
+	})
 }
 
 // TestNewReceiverGetsBackfill: the watermark of one receiver does not hold back another.

@@ -48,6 +48,7 @@ type world struct {
 	cfg          Config
 	multitenancy bool
 	hearsAll     func() bool // of duty.Options
+	readManifest func(context.Context, tenant.ID) error
 	limits       atomic.Pointer[limits.Limits]
 
 	logMu sync.Mutex
@@ -101,6 +102,7 @@ func (w *world) start(around func(p *process, op string, do func() error) error)
 	}
 	log := slog.New(slog.NewTextHandler(w, nil))
 	o := Options{Source: &w.source, Duties: duty.New(duty.Options{Store: store, HearsAll: w.hearsAll, Logger: log}), Limits: func(tenant.ID) *limits.Limits { return w.limits.Load() }, Multitenancy: w.multitenancy, Logger: log, Registerer: p.reg, reread: time.Minute + time.Millisecond}
+	o.ReadManifest = w.readManifest
 	if w.to != nil {
 		o.Transport = w.to
 	}

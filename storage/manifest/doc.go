@@ -43,7 +43,7 @@
 //
 // A rebuilt manifest contains every complete block, except the inputs of merges that are provably complete. Tombstones
 // and the ages of blocks are restored from their backups, and pins are gone. The lost coverage causes duplicates at
-// worst.
+// worst. A rebuild also resets the counters of remote write, because it is the only sign of a restore.
 //
 // # Rival downsampling jobs
 //

@@ -67,11 +67,29 @@ func (l *tenantManifest) rebuild(ctx context.Context, original backend.Store, ol
 	if err != nil {
 		return nil, "", err
 	}
+	if err := l.resetRemoteWrite(ctx); err != nil {
+		return nil, "", err
+	}
 	s, tag, err := l.save(ctx, s, old)
 	if errors.Is(err, errListMode) {
 		err = nil
 	}
 	return s, tag, err
+}
+
+// resetRemoteWrite deletes the saved counters of remote write, which then restart at 0. Every restore rebuilds the
+// manifest, and nothing else shows one. Restored counters would fall back to old values, which a receiver counts again.
+func (l *tenantManifest) resetRemoteWrite(ctx context.Context) error {
+	var keys []string
+	err := l.store.List(ctx, string(l.id)+"/state/remote_write.", func(o backend.Object) error {
+		keys = append(keys, o.Key)
+		return nil
+	})
+	if err != nil || len(keys) == 0 {
+		return err
+	}
+	l.log.Info("the counters of remote write will restart at 0, because the store may have been restored", "tenant", l.id)
+	return l.store.Delete(ctx, keys...)
 }
 
 // scannedBlock is a block whose meta.json, the object that is written last, is in the store.

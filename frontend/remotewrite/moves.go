@@ -1,0 +1,203 @@
+package remotewrite
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/promnames"
+)
+
+// A call that was sent can turn out to belong to another series: the span of its server arrives late, a later copy of
+// its span has another status, or the compactor counts its block again. No counter may fall, so the call stays where it
+// was counted, and the other series does not get it. Only counts are known, so a move is a loss of one entry and a gain
+// of another.
+//
+// A server whose spans are always late would then never get a call. So a virtual node owes the calls that it has kept,
+// and its next calls count for their edges instead. Debts are not saved, because no sum depends on them.
+
+// change is a difference in the counters of an entry.
+type change struct {
+	*entry
+	by *counters
+}
+
+// changeOf returns what an entry has gained or lost. A call that has only moved to another bucket stays in the first.
+func changeOf(e *entry, was, now *counters) change {
+	by := now.clone()
+	by.subtract(was)
+	for _, d := range by.distributions() {
+		net := d.count()
+		for _, b := range d.buckets {
+			if *b*net <= 0 {
+				*b = 0
+			}
+		}
+		d.scaleTo(net)
+	}
+	return change{e, by}
+}
+
+// take moves n calls with their durations, or n errors, out of a change. at is atCalls or atErrors.
+func (c change) take(at int, n float64) change {
+	part := c.by.clone()
+	if at == atErrors {
+		part.clear()
+	} else {
+		share := n / math.Abs(part.calls())
+		for _, d := range part.distributions() {
+			d.scaleTo(share * d.count())
+			*d.sum *= share
+		}
+		part.classic[atErrors] = 0
+	}
+	part.classic[at] = math.Copysign(n, c.by.classic[at])
+	c.by.subtract(part)
+	return change{c.entry, part}
+}
+
+// alike lists the labels that two entries must share for a move between them, the likeliest moves first. The service
+// of a span never changes, but both ends of a call can.
+var alike = [...][][]string{
+	rollups.Operations: {{"service", "span_kind", "span_name", promnames.LabelOperation}, {"service", "span_kind"}, {"service"}},
+	rollups.Edges:      {sameEnds, sameClient, {"server"}, {}},
+}
+
+var (
+	sameClient = []string{"client", promnames.LabelClientNamespace, promnames.LabelEnvironment}
+	sameEnds   = append(slices.Clip(sameClient), "server")
+)
+
+func (e *entry) labelsNamed(names []string) (key string) {
+	for _, name := range names {
+		key += valueOf(e.labels, name) + "\xff"
+	}
+	return key
+}
+
+func (e *entry) connection() rollups.Connection {
+	return rollups.Connection(valueOf(e.labels, "connection_type"))
+}
+
+func (e *entry) isVirtual() bool {
+	return e.subject == rollups.Edges && e.connection() == rollups.VirtualNode
+}
+
+// isDirect reports whether an entry is an edge between two services.
+func (e *entry) isDirect() bool {
+	return e.subject == rollups.Edges && e.level == ownSeries && e.connection() == rollups.Direct
+}
+
+// matchMoves takes the moves out of some changes, and passes both sides of each to moved. Errors move by themselves,
+// because only one end of a call may know that it has failed.
+func matchMoves(changes []change, alike [][]string, moved func(lost, gained change)) {
+	for _, at := range [...]int{atCalls, atErrors} {
+		losers := slices.DeleteFunc(slices.Clone(changes), func(c change) bool { return c.by.classic[at] >= 0 })
+		if len(losers) == 0 {
+			continue
+		}
+		gainers := slices.DeleteFunc(slices.Clone(changes), func(c change) bool { return c.by.classic[at] <= 0 })
+		slices.SortStableFunc(gainers, func(a, b change) int { return cmp.Compare(a.connection(), b.connection()) }) // direct ones first
+		for _, names := range alike {
+			groups := map[string][]change{}
+			for _, c := range gainers {
+				key := c.labelsNamed(names)
+				groups[key] = append(groups[key], c)
+			}
+			for _, from := range losers {
+				key := from.labelsNamed(names)
+				groups[key] = matchLoss(from, groups[key], at, moved)
+			}
+		}
+	}
+}
+
+// matchLoss matches one loss with the first of some gains, and returns those that are not used up.
+func matchLoss(from change, to []change, at int, moved func(lost, gained change)) []change {
+	for len(to) > 0 && from.by.classic[at] < 0 {
+		if n := min(-from.by.classic[at], to[0].by.classic[at]); n > 0 {
+			moved(from.take(at, n), to[0].take(at, n))
+		}
+		if to[0].by.classic[at] <= 0 {
+			to = to[1:]
+		}
+	}
+	return to
+}
+
+// keepMoved records the debt of a virtual node for a move that is in no total.
+func keepMoved(lost, gained change) {
+	if !lost.isVirtual() || !gained.isDirect() || lost.labelsNamed(sameClient) != gained.labelsNamed(sameClient) {
+		return
+	}
+	if i := slices.IndexFunc(lost.owes, func(c change) bool { return c.entry == gained.entry }); i >= 0 {
+		lost.owes[i].by.add(gained.by)
+	} else {
+		lost.owes = append(lost.owes, gained)
+	}
+}
+
+// mayTakeOlderCalls reports whether a new table of the last minute has late calls that may have counted for a virtual
+// node in the hours. A call is in the minute of its client's span until that of its server arrives.
+func (l *ledger) mayTakeOlderCalls(t *table) bool {
+	clients := map[string]bool{}
+	for e, now := range t.of {
+		if was := e.tier[lastMinute].calls(); e.isDirect() && now.calls() > was && !sameCount(now.calls(), was) {
+			clients[e.labelsNamed(sameClient)] = true
+		}
+	}
+	return len(clients) > 0 && slices.ContainsFunc(l.entries, func(e *entry) bool {
+		return e.isVirtual() && e.tier[hours].calls() > 0 && clients[e.labelsNamed(sameClient)]
+	})
+}
+
+// settleVirtualNodes is called before the totals are sent. It finds the moves from one tier to another, which no refresh
+// sees whole, and pays the debts of virtual nodes.
+func (l *ledger) settleVirtualNodes() {
+	var unsent []change
+	for _, e := range l.entries {
+		if e.isVirtual() && len(e.owes) > 0 {
+			l.repay(e)
+		}
+	}
+	for _, e := range l.entries {
+		if e.isVirtual() && e.sent.exceeds(e.total) || e.isDirect() && e.total.exceeds(e.sent) {
+			unsent = append(unsent, changeOf(e, e.sent, e.total))
+		}
+	}
+	matchMoves(unsent, [][]string{sameEnds, sameClient}, func(lost, gained change) {
+		if lost.isVirtual() && gained.isDirect() {
+			lost.total.subtract(lost.by)
+			gained.total.subtract(gained.by)
+			keepMoved(lost, gained)
+		}
+	})
+}
+
+// repay gives the calls of a virtual node that are not sent yet to the edges that it owes.
+func (l *ledger) repay(e *entry) {
+	unsent := changeOf(e, e.sent, e.total)
+	e.owes = slices.DeleteFunc(e.owes, func(debt change) bool {
+		if l.byID[debt.id] != debt.entry {
+			return true
+		}
+		for _, at := range [...]int{atCalls, atErrors} {
+			if n := min(unsent.by.classic[at], debt.by.classic[at]); n > 0 {
+				e.total.subtract(unsent.take(at, n).by)
+				debt.total.add(debt.take(at, n).by)
+			}
+		}
+		return debt.by.calls()+debt.by.classic[atErrors] == 0
+	})
+}
+
+// forgiveVirtualNodes is for a stored ledger, in which release 0.6.0 has sent moved calls twice. To take them from new
+// calls would make the rates of those wrong too.
+func (l *ledger) forgiveVirtualNodes() {
+	for _, e := range l.entries {
+		if e.isVirtual() {
+			e.total.raiseTo(e.sent)
+		}
+	}
+}
