@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/derived"
@@ -34,7 +35,11 @@ import (
 
 // withLimits gives the fleet a querier whose tenants' limits can be changed.
 func (f *fleet) withLimits(cfg querier.Config) *limits.Source {
-	source, err := limits.New(limits.DefaultConfig(), limits.Options{Store: new(backendtest.Memory)})
+	return f.withLimitsOf(cfg, limits.Options{Store: new(backendtest.Memory)})
+}
+
+func (f *fleet) withLimitsOf(cfg querier.Config, o limits.Options) *limits.Source {
+	source, err := limits.New(limits.DefaultConfig(), o)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -77,7 +82,16 @@ func TestRollupsWhileRulesChange(t *testing.T) {
 	for round := range (minutesRounds(t) + 2) / 3 {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
-		source := f.withLimits(querier.DefaultConfig())
+		o := limits.Options{Store: new(backendtest.Memory)}
+		if round%2 == 0 { // the ratios have changed among the spans
+			o.Ratios = limits.RecordsRatios
+			history := fmt.Appendf(nil, `{"format":1,"current":{"a":0.5},"earlier":[{"until":%d},{"until":%d,"ratios":{"*":0.1,"b":0.2}}]}`,
+				minutesBegin.Add(time.Minute).UnixMilli(), minutesBegin.Add(150*time.Second).UnixMilli())
+			if err := o.Store.Put(t.Context(), string(tenant.Single)+"/state/sampling_ratios", backend.Seal(history)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		source := f.withLimitsOf(querier.DefaultConfig(), o)
 		var requests []*rollups.Request
 		for _, subject := range []rollups.Subject{rollups.Operations, rollups.Operations, rollups.Edges} {
 			r := rollupstest.RandomRequest(rng, minutesBegin)

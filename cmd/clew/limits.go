@@ -32,7 +32,8 @@ func (p *process) openLimits(context.Context) error {
 		copyFile = filepath.Join(p.c.DataDir, limits.CopyFile)
 	}
 	var err error
-	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, CopyFile: copyFile, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
+	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, CopyFile: copyFile, Ratios: p.ratioRole(),
+		AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
 	if err != nil && !p.hasRole(config.LimitedRoles) { // compactors of earlier releases ran without the file
 		p.log.Warn("cannot load the tenants' limits, so merged blocks get the default operations and weights, and queries may have to scan them", "err", err)
 		p.limits = nil
@@ -43,6 +44,17 @@ func (p *process) openLimits(context.Context) error {
 	}
 	p.background(func(ctx context.Context) error { p.limits.Run(ctx); return nil })
 	return nil
+}
+
+// ratioRole lets only the processes that answer queries change the sampling ratios. Others may lack the settings.
+func (p *process) ratioRole() limits.RatioRole {
+	switch {
+	case p.hasRole(ring.Querier | ring.Frontend):
+		return limits.RecordsRatios
+	case p.hasRole(config.BlockRoles):
+		return limits.FollowsRatios
+	}
+	return limits.IgnoresRatios
 }
 
 // watchRoles warns of the roles of operations that match nothing.

@@ -16,6 +16,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
@@ -193,6 +194,12 @@ func TestWeights(t *testing.T) {
 	}
 	l.expect(query, "10.0 2.5 1.0 1.0 3.0 1.0 2.0|140")
 	l.expect(query, "10.0 2.5 1.0 1.0 3.0 8.0 2.0|140", "--set", "limits.metrics.sampling_ratios={shop: 1/8}")
+
+	history := backend.Seal([]byte(`{"format":1,"current":{"shop":0.5},"earlier":[{"until":1000},{"until":4000000000000,"ratios":{"shop":0.25}}]}`))
+	if err := l.store.Put(t.Context(), string(l.tenant)+"/state/sampling_ratios", history); err != nil {
+		t.Fatal(err)
+	}
+	l.expect(query, "10.0 2.5 1.0 1.0 3.0 4.0 2.0|140")
 }
 
 func TestTimeRangeAndTenants(t *testing.T) {

@@ -10,6 +10,7 @@
 package derived
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -41,6 +42,8 @@ type Config struct {
 	EnvironmentAttribute string   `json:"environment_attribute,omitempty"`
 	// SamplingRatios has the share of the traces that were kept, by service name or AllServices.
 	SamplingRatios map[string]float64 `json:"sampling_ratios,omitempty"`
+	// EarlierRatios replaces SamplingRatios for older spans. The oldest period comes first.
+	EarlierRatios []RatioPeriod `json:"earlier_ratios,omitempty"`
 }
 
 // ConfigError says why a key of a Config is invalid.
@@ -81,7 +84,7 @@ func compile(c Config) (*Rules, error) {
 	if err := c.normalizeEnvironment(); err != nil {
 		return nil, err
 	}
-	if err := checkRatios(c.SamplingRatios); err != nil {
+	if err := cmp.Or(checkRatios(c.SamplingRatios), checkPeriods(c.EarlierRatios)); err != nil {
 		return nil, &ConfigError{"sampling_ratios", err.Error()}
 	}
 	c.SamplingRatios = maps.Clone(c.SamplingRatios)
@@ -98,7 +101,7 @@ func (r *Rules) identify() {
 		r.text = string(text)
 	}
 	r.weightsID = idOf(weightsVersion, c.weightTexts()...)
-	if r.weighsSidecars() {
+	if weighsSidecars(c.SamplingRatios) {
 		r.weightsID = idOf(sidecarWeightsVersion, c.weightTexts()...)
 	}
 	r.operationsID = idOf(FactsID(), c.OperationPatterns...)
@@ -210,6 +213,7 @@ func (c Config) shared(o Config) Config {
 	if c.EnvironmentAttribute != o.EnvironmentAttribute {
 		c.EnvironmentAttribute = ""
 	}
+	c.EarlierRatios = sharedPeriods(&c, &o)
 	c.SamplingRatios = sharedRatios(c.SamplingRatios, o.SamplingRatios)
 	return c
 }

@@ -63,9 +63,18 @@ func checkRatios(ratios map[string]float64) error {
 	return nil
 }
 
-// WeightOfService returns the weight of a service's spans that have neither a threshold nor the weight attribute.
-func (r *Rules) WeightOfService(service string) float64 {
-	return weight.Rounded(1 / ratioOf(r.orDefaults().config.SamplingRatios, service))
+// WeightOfService returns the weight that some ratios give a service's spans that have neither a threshold nor the
+// weight attribute.
+func WeightOfService(ratios map[string]float64, service string) float64 {
+	return weight.Rounded(1 / ratioOf(ratios, service))
+}
+
+// ratioTexts returns the part of weightTexts for some ratios.
+func ratioTexts(ratios map[string]float64) (texts []string) {
+	for _, service := range slices.Sorted(maps.Keys(ratios)) {
+		texts = append(texts, service, strconv.FormatFloat(ratios[service], 'f', -1, 64))
+	}
+	return texts
 }
 
 // SidecarMark is the span attribute by which weights recognize a sidecar, and SidecarMarkValue its value. Weights do not
@@ -75,22 +84,21 @@ const (
 	SidecarMarkValue = "proxy"
 )
 
-// weighsSidecars reports whether the rules have a ratio that a sidecar can take from its application. r is not nil.
-func (r *Rules) weighsSidecars() bool {
-	ratios := r.config.SamplingRatios
+// weighsSidecars reports whether there is a ratio that a sidecar can take from its application.
+func weighsSidecars(ratios map[string]float64) bool {
 	_, hasAll := ratios[AllServices]
 	return len(ratios) > 1 || len(ratios) == 1 && !hasAll
 }
 
 // weightOfSidecar is WeightOfService for the spans of a sidecar. One that is named APPLICATION.NAMESPACE and has no ratio of
 // its own has that of its application.
-func (r *Rules) weightOfSidecar(service string) float64 {
-	_, hasOwn := r.Config().SamplingRatios[service]
+func weightOfSidecar(ratios map[string]float64, service string) float64 {
+	_, hasOwn := ratios[service]
 	dot := strings.LastIndexByte(service, '.')
-	if hasOwn || dot <= 0 || dot == len(service)-1 || !r.orDefaults().weighsSidecars() {
-		return r.WeightOfService(service)
+	if hasOwn || dot <= 0 || dot == len(service)-1 || !weighsSidecars(ratios) {
+		return WeightOfService(ratios, service)
 	}
-	return r.WeightOfService(service[:dot])
+	return WeightOfService(ratios, service[:dot])
 }
 
 func ratioOf(ratios map[string]float64, service string) float64 {

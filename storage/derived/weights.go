@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -54,15 +53,13 @@ func (c *Config) compileWeights() ([]storage.Field, error) {
 
 // weightTexts returns what the weights ID is a digest of.
 func (c *Config) weightTexts() []string {
-	if c.WeightAttribute == "" && len(c.SamplingRatios) == 0 {
+	if c.WeightAttribute == "" && !c.hasRatios() {
 		return nil
 	}
-	texts := []string{c.WeightAttribute, c.WeightAttributeIs}
-	for _, service := range slices.Sorted(maps.Keys(c.SamplingRatios)) {
-		texts = append(texts, service, strconv.FormatFloat(c.SamplingRatios[service], 'f', -1, 64))
-	}
-	return texts
+	return slices.Concat([]string{c.WeightAttribute, c.WeightAttributeIs}, ratioTexts(c.SamplingRatios), periodTexts(c.EarlierRatios))
 }
+
+func (c *Config) hasRatios() bool { return len(c.SamplingRatios)+len(c.EarlierRatios) > 0 }
 
 // weightOf returns the weight for a value of the weight attribute. It is 1 if the value makes no sense.
 func (r *Rules) weightOf(v storage.Value) float64 {
@@ -83,12 +80,17 @@ func (r *Rules) weightOf(v storage.Value) float64 {
 
 var thresholdField, serviceField = storage.Field{Of: storage.OfWeight}, storage.Field{Of: storage.OfService}
 
-// WeightFields returns the fields that ReadWeights may read, in order of precedence.
+var startField = storage.Field{Of: storage.OfStart}
+
+// WeightFields returns the fields that ReadWeights may read. The attributes are in order of precedence.
 func (r *Rules) WeightFields() []storage.Field {
 	r = r.orDefaults()
 	fields := append([]storage.Field{thresholdField}, r.weightFields...)
-	if len(r.config.SamplingRatios) > 0 {
+	if r.config.hasRatios() {
 		fields = append(fields, serviceField)
+	}
+	if len(r.config.EarlierRatios) > 0 {
+		fields = append(fields, startField)
 	}
 	return fields
 }
@@ -104,19 +106,23 @@ type weightSource struct {
 	byNumber []float64
 }
 
+func (s weightSource) hasSampled() bool {
+	return slices.ContainsFunc(s.byNumber, func(w float64) bool { return w != 1 })
+}
+
 // ReadWeights returns the weights of the spans of a batch. It returns nil if all are 1.
 //
 // A span's weight comes from the threshold `th` in its trace state. Without a threshold it comes from the
 // tenant's weight attribute, and without that from the sampling ratio of its service, or of its application
-// if it is a sidecar's.
+// if it is a sidecar's. The ratios are those of the time at which it started.
 func ReadWeights(ctx context.Context, b storage.Batch) (*Weights, error) {
 	rules, err := FromContext(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var w Weights
-	sampled := false
-	for _, f := range rules.WeightFields() {
+	rules = rules.orDefaults()
+	var sources []weightSource
+	for _, f := range append([]storage.Field{thresholdField}, rules.weightFields...) {
 		if f != thresholdField && lacks(b, f) {
 			continue
 		}
@@ -126,44 +132,98 @@ func ReadWeights(ctx context.Context, b storage.Batch) (*Weights, error) {
 		}
 		s := weightSource{c, make([]float64, c.Values())}
 		for i := range s.byNumber {
-			switch v := c.Value(i); f {
-			case thresholdField:
-				s.byNumber[i] = math.Float64frombits(v.Num)
-			case serviceField:
-				s.byNumber[i] = rules.WeightOfService(v.Text)
-			default:
-				s.byNumber[i] = rules.weightOf(v)
-			}
-			sampled = sampled || s.byNumber[i] != 1
-		}
-		if f == serviceField {
-			sidecars, err := readSidecarWeights(ctx, rules, b, s)
-			if err != nil {
-				return nil, err
-			}
-			if sidecars != nil {
-				w.sources = append(w.sources, *sidecars)
-				sampled = true
+			if f == thresholdField {
+				s.byNumber[i] = math.Float64frombits(c.Value(i).Num)
+			} else {
+				s.byNumber[i] = rules.weightOf(c.Value(i))
 			}
 		}
 		if len(s.byNumber) > 0 {
-			w.sources = append(w.sources, s)
+			sources = append(sources, s)
 		}
 	}
-	if !sampled {
+	if rules.config.hasRatios() && !lacks(b, serviceField) {
+		stated, err := readPeriodWeights(ctx, &rules.config, b)
+		if err != nil {
+			return nil, err
+		}
+		sources = append(sources, stated...)
+	}
+	if !slices.ContainsFunc(sources, weightSource.hasSampled) {
 		return nil, nil
 	}
-	return &w, nil
+	return &Weights{sources}, nil
+}
+
+// readPeriodWeights returns the weights by the sampling ratios of the periods in which the spans of a batch start.
+func readPeriodWeights(ctx context.Context, c *Config, b storage.Batch) (sources []weightSource, err error) {
+	if len(c.EarlierRatios) == 0 || b.Rows() == 0 {
+		return readRatioWeights(ctx, c.SamplingRatios, b)
+	}
+	starts, err := b.Column(ctx, startField)
+	if err != nil {
+		return nil, err
+	}
+	millis := slices.Clone(starts.Ints())
+	for row, nanos := range millis {
+		millis[row] = int64(uint64(nanos) / 1e6)
+	}
+	first, last := slices.Min(millis), slices.Max(millis)
+	for _, p := range c.EarlierRatios {
+		if p.Until <= first {
+			continue
+		}
+		if p.Until > last {
+			break
+		}
+		ofPeriod, err := readRatioWeights(ctx, p.Ratios, b)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range ofPeriod {
+			sources = append(sources, s.only(len(millis), func(row int) bool { return millis[row] < p.Until }))
+		}
+	}
+	rest, err := readRatioWeights(ctx, c.ratiosBefore(last+1), b)
+	return append(sources, rest...), err
+}
+
+// readRatioWeights returns the weights by one set of sampling ratios.
+func readRatioWeights(ctx context.Context, ratios map[string]float64, b storage.Batch) ([]weightSource, error) {
+	names, err := b.Column(ctx, serviceField)
+	if err != nil {
+		return nil, err
+	}
+	services := weightSource{names, make([]float64, names.Values())}
+	for i := range services.byNumber {
+		services.byNumber[i] = WeightOfService(ratios, names.Value(i).Text)
+	}
+	sidecars, err := readSidecarWeights(ctx, ratios, b, services)
+	if sidecars == nil {
+		return []weightSource{services}, err
+	}
+	return []weightSource{*sidecars, services}, nil
+}
+
+// only returns the source for some rows of its batch.
+func (s weightSource) only(rows int, has func(row int) bool) weightSource {
+	_, byRow := numbersIn(s.column, nil, rows)
+	for row := range byRow {
+		if !has(row) {
+			byRow[row] = -1
+		}
+	}
+	return weightSource{column.NewColumnOf(byRow, len(s.byNumber), s.column.Value), s.byNumber}
 }
 
 var sidecarField = storage.Field{Of: storage.OfSpan, Key: SidecarMark}
 
 // readSidecarWeights returns the weights of the spans of sidecars, or nil if all have those of their services. It reads a
 // column only if the name of some service could make a difference.
-func readSidecarWeights(ctx context.Context, rules *Rules, b storage.Batch, services weightSource) (*weightSource, error) {
+func readSidecarWeights(ctx context.Context, ratios map[string]float64, b storage.Batch, services weightSource) (*weightSource, error) {
 	byNumber := make([]float64, len(services.byNumber))
 	for i := range byNumber {
-		byNumber[i] = rules.weightOfSidecar(services.column.Value(i).Text)
+		byNumber[i] = weightOfSidecar(ratios, services.column.Value(i).Text)
 	}
 	if slices.Equal(byNumber, services.byNumber) || lacks(b, sidecarField) {
 		return nil, nil

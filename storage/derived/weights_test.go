@@ -5,6 +5,8 @@ import (
 	"math"
 	"strings"
 	"testing"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
 )
 
 func TestWeights(t *testing.T) {
@@ -99,6 +101,48 @@ func TestSamplingRatios(t *testing.T) {
 		if e := examples[place]; weights.Of(row) != e.want {
 			t.Errorf("%+v weighs %v", e, weights.Of(row))
 		}
+	}
+}
+
+func TestRatiosApplyFromWhenTheyWereSet(t *testing.T) {
+	rules := mustCompile(t, Config{SamplingRatios: map[string]float64{"shop": 0.01}, EarlierRatios: []RatioPeriod{
+		{Until: 1000}, {2000, map[string]float64{"shop": 0.1}}, {3000, map[string]float64{AllServices: 0.5}}}})
+	examples := []struct {
+		service string
+		start   pcommon.Timestamp
+		want    float64
+	}{
+		{"shop", 1e9 - 1, 1}, {"shop.prod", 1e9 - 1, 1},
+		{"shop", 1e9, 10}, {"shop.prod", 1e9, 10}, {"pay", 2e9 - 1, 1},
+		{"shop", 2e9, 2}, {"pay", 3e9 - 1, 2},
+		{"shop", 3e9, 100}, {"shop.prod", 4e9, 100}, {"pay", 4e9, 1},
+	}
+	sent, err := ParseID(rules.String(), rules.ID())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for from := range examples { // batches of every run of periods
+		for to := from + 1; to <= len(examples); to++ {
+			all := newSpans()
+			for _, e := range examples[from:to] {
+				all.add(t, "a", attrs{"component": "proxy"}, attrs{"service.name": e.service}).SetStartTimestamp(e.start)
+			}
+			b, places := all.batch(t)
+			weights, err := ReadWeights(NewContext(t.Context(), sent), b)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for row, place := range places {
+				if e := examples[from+place]; weights.Of(row) != e.want {
+					t.Errorf("%+v weighs %v among the examples %d to %d", e, weights.Of(row), from, to)
+				}
+			}
+		}
+	}
+	other := mustCompile(t, Config{SamplingRatios: map[string]float64{"shop": 0.01}, EarlierRatios: []RatioPeriod{{2500, map[string]float64{"shop": 0.1}}}})
+	const want = `{"sampling_ratios":{"shop":0.01},"earlier_ratios":[{"until":1000},{"until":2000,"ratios":{"shop":0.1}},{"until":2500},{"until":3000}]}`
+	if shared := rules.Shared(other); shared.String() != want || !shared.Mixed().Weights {
+		t.Errorf("two tenants share %s, and differ in %+v", shared, shared.Mixed())
 	}
 }
 

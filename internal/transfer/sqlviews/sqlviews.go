@@ -156,12 +156,23 @@ func (s *script) useWeightAttribute(ctx context.Context, rules *derived.Rules) {
 
 // serviceWeight returns an expression for the weight that the tenant's sampling ratios give a row.
 func serviceWeight(rules *derived.Rules) string {
-	ratios := rules.Config().SamplingRatios
+	c := rules.Config()
+	if len(c.EarlierRatios) == 0 {
+		return weightByRatios(c.SamplingRatios)
+	}
+	var cases strings.Builder
+	for _, p := range c.EarlierRatios {
+		fmt.Fprintf(&cases, " WHEN %s THEN %s", rangeCondition(storage.TimeRange{End: uint64(p.Until) * 1e6}), weightByRatios(p.Ratios))
+	}
+	return fmt.Sprintf("CASE%s ELSE %s END", &cases, weightByRatios(c.SamplingRatios))
+}
+
+func weightByRatios(ratios map[string]float64) string {
 	if len(ratios) == 0 {
 		return "1"
 	}
 	weight := func(service string) string {
-		return fmt.Sprintf("'%v'::DOUBLE", rules.WeightOfService(service)) // a bare number would be a DECIMAL
+		return fmt.Sprintf("'%v'::DOUBLE", derived.WeightOfService(ratios, service)) // a bare number would be a DECIMAL
 	}
 	var b strings.Builder
 	for _, service := range slices.Sorted(maps.Keys(ratios)) {

@@ -51,8 +51,11 @@ func (m *tenantMerge) mergeState(ctx context.Context) error {
 		same, err := m.equal(ctx, o)
 		if err == nil && !same {
 			what := cmp.Or(documents[name], "the object")
-			if name == "overrides.json" {
+			switch name {
+			case "overrides.json":
 				what = "the limit overrides"
+			case "state/sampling_ratios":
+				what = "the history of the sampling ratios"
 			}
 			m.omit(Differs, "%s (%s): the destination keeps its own", what, o.Key)
 		}

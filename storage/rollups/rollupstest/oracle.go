@@ -157,6 +157,11 @@ func (s *span) weight() float64 {
 // statedWeight returns the weight by the tenant's sampling ratios.
 func (s *span) statedWeight() float64 {
 	ratios := s.rules.Config().SamplingRatios
+	for _, p := range slices.Backward(s.rules.Config().EarlierRatios) {
+		if uint64(s.StartTimestamp()) < uint64(p.Until)*1e6 {
+			ratios = p.Ratios
+		}
+	}
 	var ofApplication float64
 	if dot := strings.LastIndex(s.service, "."); dot > 0 && text(s.shown().Attributes(), "component") == "proxy" {
 		ofApplication = ratios[s.service[:dot]]

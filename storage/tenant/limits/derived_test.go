@@ -1,6 +1,7 @@
 package limits
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -84,10 +85,10 @@ c: {metrics: {sampling_ratios: {}}}
 	if a, b := s.Of("a").Derived(), s.Of("default").Derived(); a.ID() != b.ID() || s.Of("c").Derived() != nil {
 		t.Errorf("equal ratios give %s and %s, and none give %s", a, b, s.Of("c").Derived())
 	}
-	if r := s.Of("b").Derived(); r.WeightOfService("shop") != 4 || s.Of("a").Metrics.Equal(&s.Of("b").Metrics) {
+	if r := s.Of("b").Derived(); r.Config().SamplingRatios[derived.AllServices] != 0.25 || s.Of("a").Metrics.Equal(&s.Of("b").Metrics) {
 		t.Errorf("the override has not replaced the default: %s", r)
 	}
-	if r := s.Of("a|b").Derived(); r.WeightOfService("pay") != 2 || r.WeightOfService("shop") != 1 || !r.Mixed().Weights {
+	if r := s.Of("a|b").Derived(); !maps.Equal(r.Config().SamplingRatios, map[string]float64{"pay": 0.5}) || !r.Mixed().Weights {
 		t.Errorf("both tenants have %s, and differ in %+v", r, r.Mixed())
 	}
 	for ratios, want := range map[string]string{

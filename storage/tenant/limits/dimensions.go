@@ -44,7 +44,7 @@ type Metrics struct {
 	// SamplingRatios maps up to 200 service names to the share of their traces that is kept, such as 0.05, 5%
 	// or 1/20. It is for samplers that record no weight, as the SDKs' ratio sampler. "*" stands for all
 	// other services. An entry also covers the service's sidecar.
-	// A threshold and WeightAttribute take precedence. A change also applies to stored spans.
+	// A threshold and WeightAttribute take precedence. A ratio applies from when it was set.
 	SamplingRatios map[string]string `yaml:"sampling_ratios"`
 	// Weighted makes PromQL series, SLOs, rules and remote write count each sampled span for the number of
 	// spans that it stands for. With false they count stored spans.

@@ -21,6 +21,11 @@ func Load(ctx context.Context, cfg Config, store backend.Store, id tenant.ID) (*
 	if err != nil {
 		return nil, fmt.Errorf("read the overrides of tenant %s: %w", id, err)
 	}
+	ratios, err := ratiosDoc(id.Owner()).Read(ctx, store)
+	if err != nil {
+		return nil, fmt.Errorf("read the sampling ratios of tenant %s: %w", id, err)
+	}
+	l.weighBy(ratios.Value)
 	if id.IsLogs() {
 		return l.companion, nil
 	}

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/internal/strict"
@@ -72,7 +73,7 @@ func (s *Source) take(e *entry, doc []byte, tag, known backend.Tag) error {
 		return nil
 	}
 	e.storedLayer = storedLayer{tag: tag, stored: d}
-	s.compute(e)
+	s.compute(e, time.Now())
 	if err := s.hiding.update(e.id, doc, e.storedLayer); err != nil {
 		s.opts.Logger.Error("cannot keep a tenant's lists of attributes for a start without the store: make data_dir writable", "tenant", e.id, "err", err)
 	}
@@ -268,6 +269,7 @@ func (s *Source) normal(doc []byte) ([]byte, error) {
 
 // swap writes the object, applies it in this process and notifies the other processes.
 func (s *Source) swap(ctx context.Context, id tenant.ID, doc []byte, old backend.Tag) (backend.Tag, error) {
+	s.recordRatios(ctx, id) // those that may be replaced
 	tag, err := s.opts.Store.Swap(ctx, objectKey(id), seal(doc), old)
 	if errors.Is(err, backend.ErrNoConditions) {
 		return "", fmt.Errorf("%w: set the limits in limits.file instead", err)
@@ -290,6 +292,7 @@ func (s *Source) swap(ctx context.Context, id tenant.ID, doc []byte, old backend
 	if err := s.take(e, doc, tag, known); err != nil {
 		return "", err
 	}
+	s.recordRatios(ctx, id) // from now on, and not from the tenant's next use
 	if s.opts.Notify != nil {
 		s.opts.Notify(id)
 	}

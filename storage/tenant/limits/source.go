@@ -31,6 +31,8 @@ type Options struct {
 	// CopyFile keeps those of the store's overrides that hide attributes, for a start while the store is down.
 	// It may be empty.
 	CopyFile string
+	// Ratios says what the Source does with the histories of sampling ratios. It has no effect without Store.
+	Ratios RatioRole
 	// AllPeersNotify reports whether every other process that can change limits notifies this one through
 	// Changed. While it returns false, the Source polls the store for each active tenant. Nil means that
 	// there are no other processes. It may be called at any time.
@@ -49,6 +51,7 @@ type Source struct {
 	opts Options
 	m    *metrics
 
+	started   time.Time
 	tenants   any         // see entriesOf
 	storeDown atomic.Bool // the last request to the store failed
 	polling   bool        // notifications are incomplete, so Run polls for all active tenants
@@ -58,6 +61,8 @@ type Source struct {
 
 	mu         sync.Mutex        // held while limits change
 	lastErrors map[string]string // the last logged error, by file or object key
+	// configuredAt is when the configuration or the file was last taken. An idle tenant's ratios have changed then.
+	configuredAt time.Time
 
 	hiding hiding
 }
@@ -93,7 +98,9 @@ type entry struct {
 	failed        atomic.Bool   // to read the store
 	loading       chan struct{} // a lock, held while reading the store
 
-	storedLayer // guarded by Source.mu
+	// Source.mu guards the rest.
+	storedLayer
+	ratios ratioState
 }
 
 // storedLayer is what the store has for a tenant.
@@ -111,7 +118,8 @@ func New(cfg Config, o Options) (*Source, error) {
 	if bad := append(setting.CheckAll(&cfg), cfg.Check()...); len(bad) > 0 {
 		return nil, fmt.Errorf("limits.%w", bad[0])
 	}
-	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), tenants: new(sync.Map), lastErrors: map[string]string{}}
+	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), tenants: new(sync.Map), lastErrors: map[string]string{}, started: time.Now()}
+	s.configuredAt = s.started
 	s.hiding.file = o.CopyFile
 	if err := s.hiding.read(); err != nil {
 		return nil, err
@@ -199,15 +207,15 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 	e.storedLayer = s.hiding.of(id)
 	e.changes.Add(1)
 	e.used.Store(true)
-	s.compute(e)
+	s.compute(e, s.configuredAt)
 	if old, loaded := entriesOf(s).LoadOrStore(id, e); loaded {
 		return old.(*entry)
 	}
 	return e
 }
 
-// compute puts the limits of a tenant together. The caller holds mu.
-func (s *Source) compute(e *entry) {
+// compute puts the limits of a tenant together, from settings that have applied since some time. The caller holds mu.
+func (s *Source) compute(e *entry, since time.Time) {
 	l, err := s.merged(s.file.Load().of(e.id, e.stored)...)
 	if err != nil { // each document was validated on its own when it was loaded
 		s.opts.Logger.Error("a tenant's overrides are invalid in combination; the previous limits stay in effect", "tenant", e.id, "err", err)
@@ -220,6 +228,8 @@ func (s *Source) compute(e *entry) {
 		s.opts.Logger.Warn("a tenant's stored lists of attributes cannot be used as they are written",
 			"tenant", e.id, "err", errors.Join(l.misread...))
 	}
+	s.noteRatios(e, l.derived.Config().SamplingRatios, since)
+	l.weighBy(e.ratios.history)
 	e.limits.Store(l)
 }
 
@@ -283,7 +293,8 @@ func (s *Source) readFile() (changed bool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	entriesOf(s).Range(func(_, e any) bool { s.compute(e.(*entry)); return true })
+	s.configuredAt = time.Now()
+	entriesOf(s).Range(func(_, e any) bool { s.compute(e.(*entry), s.configuredAt); return true })
 	s.opts.Logger.Info("limits read", "file", s.cfg.File, "tenants", len(file.listed))
 	return true, nil
 }

@@ -119,7 +119,8 @@ func (s *Source) refresh(ctx context.Context, e *entry, needed func() bool) {
 	e.loadedChanges.Store(changes) // Run tries again what has failed
 }
 
-// reload reads a tenant's overrides if they have changed, and reports whether it succeeded.
+// reload reads a tenant's overrides if they have changed, and the history of its sampling ratios. It reports
+// whether it succeeded.
 func (s *Source) reload(ctx context.Context, e *entry) bool {
 	s.mu.Lock()
 	known := e.tag
@@ -138,6 +139,11 @@ func (s *Source) reload(ctx context.Context, e *entry) bool {
 	changed := err == nil && doc != nil && tag != known
 	if changed {
 		err = s.take(e, doc, tag, known)
+	}
+	if err == nil {
+		if err = s.reloadRatios(ctx, e); err != nil && ctx.Err() != nil {
+			return false
+		}
 	}
 	s.report(storeSource, objectKey(e.id), changed, err)
 	return err == nil
