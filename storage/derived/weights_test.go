@@ -105,8 +105,9 @@ func TestSamplingRatios(t *testing.T) {
 }
 
 func TestRatiosApplyFromWhenTheyWereSet(t *testing.T) {
+	const at = 1e12 // in milliseconds
 	rules := mustCompile(t, Config{SamplingRatios: map[string]float64{"shop": 0.01}, EarlierRatios: []RatioPeriod{
-		{Until: 1000}, {2000, map[string]float64{"shop": 0.1}}, {3000, map[string]float64{AllServices: 0.5}}}})
+		{Until: at + 1000}, {at + 2000, map[string]float64{"shop": 0.1}}, {at + 3000, map[string]float64{AllServices: 0.5}}}})
 	examples := []struct {
 		service string
 		start   pcommon.Timestamp
@@ -125,7 +126,7 @@ func TestRatiosApplyFromWhenTheyWereSet(t *testing.T) {
 		for to := from + 1; to <= len(examples); to++ {
 			all := newSpans()
 			for _, e := range examples[from:to] {
-				all.add(t, "a", attrs{"component": "proxy"}, attrs{"service.name": e.service}).SetStartTimestamp(e.start)
+				all.add(t, "a", attrs{"component": "proxy"}, attrs{"service.name": e.service}).SetStartTimestamp(at*1e6 + e.start)
 			}
 			b, places := all.batch(t)
 			weights, err := ReadWeights(NewContext(t.Context(), sent), b)
@@ -139,8 +140,9 @@ func TestRatiosApplyFromWhenTheyWereSet(t *testing.T) {
 			}
 		}
 	}
-	other := mustCompile(t, Config{SamplingRatios: map[string]float64{"shop": 0.01}, EarlierRatios: []RatioPeriod{{2500, map[string]float64{"shop": 0.1}}}})
-	const want = `{"sampling_ratios":{"shop":0.01},"earlier_ratios":[{"until":1000},{"until":2000,"ratios":{"shop":0.1}},{"until":2500},{"until":3000}]}`
+	other := mustCompile(t, Config{SamplingRatios: map[string]float64{"shop": 0.01}, EarlierRatios: []RatioPeriod{{at + 2500, map[string]float64{"shop": 0.1}}}})
+	const want = `{"sampling_ratios":{"shop":0.01},"earlier_ratios":[{"until":1000000001000},` +
+		`{"until":1000000002000,"ratios":{"shop":0.1}},{"until":1000000002500},{"until":1000000003000}]}`
 	if shared := rules.Shared(other); shared.String() != want || !shared.Mixed().Weights {
 		t.Errorf("two tenants share %s, and differ in %+v", shared, shared.Mixed())
 	}

@@ -173,7 +173,7 @@ func (s *Source) reloadRatios(ctx context.Context, e *entry) error {
 func (s *Source) firstRatios(ctx context.Context, e *entry, known *ratioState) (h *ratioHistory, err error) {
 	hadNone := known.history != nil && known.history.isEmpty()
 	if known.history == nil && len(known.configured) > 0 {
-		if hadNone, err = s.countedWithoutRatios(ctx, e); err != nil {
+		if hadNone, err = s.countedWithoutRatios(ctx, e, known.since); err != nil {
 			return nil, err
 		}
 	}
@@ -183,9 +183,9 @@ func (s *Source) firstRatios(ctx context.Context, e *entry, known *ratioState) (
 	return &ratioHistory{Format: ratiosFormat, Current: known.configured}, nil
 }
 
-// countedWithoutRatios reports whether a tenant's last blocks from before this process were counted without sampling
+// countedWithoutRatios reports whether a tenant's last blocks from before a time were counted without sampling
 // ratios. One block would not do, because a compactor may lack the settings.
-func (s *Source) countedWithoutRatios(ctx context.Context, e *entry) (bool, error) {
+func (s *Source) countedWithoutRatios(ctx context.Context, e *entry, before time.Time) (bool, error) {
 	const enough = 8
 	without, _ := e.limits.Load().derived.WithRatios(nil, nil) // a part of a valid configuration is valid
 	blocks, err := s.opts.Store.Folders(ctx, string(e.id)+"/blocks/")
@@ -195,7 +195,7 @@ func (s *Source) countedWithoutRatios(ctx context.Context, e *entry) (bool, erro
 	seen := 0
 	for i := len(blocks) - 1; i >= 0 && seen < enough; i-- {
 		id, err := ulid.ParseStrict(blocks[i])
-		if err != nil || id.Timestamp().After(s.started) {
+		if err != nil || id.Timestamp().After(before) {
 			continue
 		}
 		raw, _, err := s.opts.Store.Read(ctx, backend.BlockPrefix(e.id, id)+object.Meta, "")

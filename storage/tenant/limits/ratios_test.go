@@ -153,7 +153,7 @@ func TestRatioChangesWhileTheStoreIsDown(t *testing.T) {
 }
 
 func TestStoredRatios(t *testing.T) {
-	const version1 = `{"format":1,"current":{"shop":0.5},"earlier":[{"until":946684860000,"ratios":{"*":0.1}}],"crc32c":"171cd6f9"}`
+	const version1 = `{"format":1,"current":{"shop":0.5},"earlier":[{"until":946684860000,"ratios":{"*":0.1}}],"crc32c":"171cd6f9"}` + "\n"
 	inRatioLab(t, func(l *ratioLab) {
 		l.must(l.store.Put(l.Context(), ratiosKey, []byte(version1)))
 		l.want("10 <1m 2", l.start(FollowsRatios, "", ""))

@@ -51,7 +51,6 @@ type Source struct {
 	opts Options
 	m    *metrics
 
-	started   time.Time
 	tenants   any         // see entriesOf
 	storeDown atomic.Bool // the last request to the store failed
 	polling   bool        // notifications are incomplete, so Run polls for all active tenants
@@ -118,8 +117,7 @@ func New(cfg Config, o Options) (*Source, error) {
 	if bad := append(setting.CheckAll(&cfg), cfg.Check()...); len(bad) > 0 {
 		return nil, fmt.Errorf("limits.%w", bad[0])
 	}
-	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), tenants: new(sync.Map), lastErrors: map[string]string{}, started: time.Now()}
-	s.configuredAt = s.started
+	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), tenants: new(sync.Map), lastErrors: map[string]string{}, configuredAt: time.Now()}
 	s.hiding.file = o.CopyFile
 	if err := s.hiding.read(); err != nil {
 		return nil, err
