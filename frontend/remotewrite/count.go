@@ -152,7 +152,7 @@ func (c *counter) advance(ctx context.Context, to rollups.Minute, acceptGap bool
 		}
 	}
 	for _, t := range again {
-		c.mayHaveMoved = c.mayHaveMoved || c.mayTakeOlderCalls(t)
+		c.mayHaveMoved = c.mayHaveMoved || t.subject == rollups.Edges && c.mayTakeOlderCalls(t)
 		c.refresh(lastMinute, t, false)
 	}
 	if to > last {

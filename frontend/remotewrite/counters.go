@@ -143,6 +143,11 @@ func (c *counters) subtract(o *counters) {
 	})
 }
 
+// remove subtracts a part of the counters. Unlike subtract, it keeps any fraction of a call that is left.
+func (c *counters) remove(part *counters) {
+	c.combine(part, func(own, other float64, _ bool) float64 { return own - other })
+}
+
 // raiseTo raises each value to that of o.
 func (c *counters) raiseTo(o *counters) {
 	c.combine(o, func(own, other float64, _ bool) float64 { return max(own, other) })

@@ -139,7 +139,7 @@ func (t *table) countersOf(e *entry) *counters {
 	return t.of[e]
 }
 
-// refresh adds the changes in a tier to the totals, and reports whether the number of calls has decreased.
+// refresh adds the changes in a tier to the totals, and reports whether spans are gone.
 //
 // Calls that have moved to another entry count once; see moves.go. Other calls that have disappeared stay in the totals
 // if expired is set. Otherwise the total falls below the sent value, and the next calls fill the difference.
@@ -162,14 +162,12 @@ func (l *ledger) refresh(tier int, t *table, expired bool) (fewer bool) {
 		} else {
 			now.raiseTo(was)
 		}
-		c := changeOf(e, was, now)
-		fewer = fewer || c.by.calls() < 0
 		e.tier[tier] = now
 		if !otherRules {
-			changes = append(changes, c)
+			changes = append(changes, changeOf(e, was, now))
 		}
 	}
-	matchMoves(changes, alike[t.subject], keepMoved)
+	fewer = removeMoves(t.subject, changes, expired)
 	recounted := t.subject == rollups.Edges && l.outdated&(1<<tier) != 0
 	for _, c := range changes {
 		if expired || recounted {

@@ -1,7 +1,6 @@
 package remotewrite
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -42,6 +41,9 @@ func changeOf(e *entry, was, now *counters) change {
 // take moves n calls with their durations, or n errors, out of a change. at is atCalls or atErrors.
 func (c change) take(at int, n float64) change {
 	part := c.by.clone()
+	if all := math.Abs(part.classic[at]); sameCount(n, all) {
+		n = all
+	}
 	if at == atErrors {
 		part.clear()
 	} else {
@@ -53,21 +55,43 @@ func (c change) take(at int, n float64) change {
 		part.classic[atErrors] = 0
 	}
 	part.classic[at] = math.Copysign(n, c.by.classic[at])
-	c.by.subtract(part)
+	c.by.remove(part)
 	return change{c.entry, part}
 }
 
-// alike lists the labels that two entries must share for a move between them, the likeliest moves first. The service
-// of a span never changes, but both ends of a call can.
-var alike = [...][][]string{
-	rollups.Operations: {{"service", "span_kind", "span_name", promnames.LabelOperation}, {"service", "span_kind"}, {"service"}},
-	rollups.Edges:      {sameEnds, sameClient, {"server"}, {}},
-}
-
+// The labels that two entries must share for a move between them. The service and the kind of a span never change, but
+// both ends of a call can.
 var (
+	sameKind   = []string{"service", "span_kind"}
+	sameName   = append(slices.Clip(sameKind), "span_name", promnames.LabelOperation)
 	sameClient = []string{"client", promnames.LabelClientNamespace, promnames.LabelEnvironment}
 	sameEnds   = append(slices.Clip(sameClient), "server")
 )
+
+// removeMoves takes the moves out of the changes in a tier, the likeliest first. It reports whether spans are gone: a
+// loss may then have nothing to do with a gain, which is of late calls, so only the usual moves count.
+func removeMoves(s rollups.Subject, changes []change, spansAreGone bool) bool {
+	if s == rollups.Operations {
+		matchMoves(changes, keepMoved, sameName)
+		net := map[string]float64{}
+		for _, c := range changes {
+			net[c.labelsNamed(sameKind)] += c.by.calls()
+		}
+		lost := slices.ContainsFunc(changes, func(c change) bool { return c.by.calls() < 0 })
+		matchMoves(slices.DeleteFunc(slices.Clone(changes), func(c change) bool { return net[c.labelsNamed(sameKind)] < -0.5 }), keepMoved, sameKind)
+		return lost
+	}
+	matchMoves(slices.DeleteFunc(slices.Clone(changes), func(c change) bool { return !c.mayBeAnswered() }), keepMoved, sameEnds, sameClient)
+	if !spansAreGone {
+		matchMoves(changes, keepMoved, sameEnds, sameClient, []string{"server"}, nil)
+	}
+	return spansAreGone
+}
+
+// mayBeAnswered reports whether a change can come from the late spans of a server.
+func (c change) mayBeAnswered() bool {
+	return c.isVirtual() && c.by.calls() <= 0 || c.isDirect() && c.by.calls() >= 0
+}
 
 func (e *entry) labelsNamed(names []string) (key string) {
 	for _, name := range names {
@@ -90,15 +114,14 @@ func (e *entry) isDirect() bool {
 }
 
 // matchMoves takes the moves out of some changes, and passes both sides of each to moved. Errors move by themselves,
-// because only one end of a call may know that it has failed.
-func matchMoves(changes []change, alike [][]string, moved func(lost, gained change)) {
+// because only one end of a call may know that it has failed. alike has the labels to match by, in turn.
+func matchMoves(changes []change, moved func(lost, gained change), alike ...[]string) {
 	for _, at := range [...]int{atCalls, atErrors} {
 		losers := slices.DeleteFunc(slices.Clone(changes), func(c change) bool { return c.by.classic[at] >= 0 })
 		if len(losers) == 0 {
 			continue
 		}
 		gainers := slices.DeleteFunc(slices.Clone(changes), func(c change) bool { return c.by.classic[at] <= 0 })
-		slices.SortStableFunc(gainers, func(a, b change) int { return cmp.Compare(a.connection(), b.connection()) }) // direct ones first
 		for _, names := range alike {
 			groups := map[string][]change{}
 			for _, c := range gainers {
@@ -138,17 +161,21 @@ func keepMoved(lost, gained change) {
 	}
 }
 
-// mayTakeOlderCalls reports whether a new table of the last minute has late calls that may have counted for a virtual
+// mayTakeOlderCalls reports whether a new table of the last minute's edges has late calls that may have counted for a virtual
 // node in the hours. A call is in the minute of its client's span until that of its server arrives.
 func (l *ledger) mayTakeOlderCalls(t *table) bool {
-	clients := map[string]bool{}
-	for e, now := range t.of {
-		if was := e.tier[lastMinute].calls(); e.isDirect() && now.calls() > was && !sameCount(now.calls(), was) {
-			clients[e.labelsNamed(sameClient)] = true
+	gained := map[string]float64{} // by client, apart from moves within the minute
+	for _, e := range l.entries {
+		more := -e.tier[lastMinute].calls()
+		if now := t.of[e]; now != nil {
+			more += now.calls()
+		}
+		if e.isDirect() && more > 0 || e.isVirtual() && more < 0 {
+			gained[e.labelsNamed(sameClient)] += more
 		}
 	}
-	return len(clients) > 0 && slices.ContainsFunc(l.entries, func(e *entry) bool {
-		return e.isVirtual() && e.tier[hours].calls() > 0 && clients[e.labelsNamed(sameClient)]
+	return slices.ContainsFunc(l.entries, func(e *entry) bool {
+		return e.isVirtual() && e.tier[hours].calls() > 0 && gained[e.labelsNamed(sameClient)] > 0.5
 	})
 }
 
@@ -166,13 +193,13 @@ func (l *ledger) settleVirtualNodes() {
 			unsent = append(unsent, changeOf(e, e.sent, e.total))
 		}
 	}
-	matchMoves(unsent, [][]string{sameEnds, sameClient}, func(lost, gained change) {
+	matchMoves(unsent, func(lost, gained change) {
 		if lost.isVirtual() && gained.isDirect() {
-			lost.total.subtract(lost.by)
-			gained.total.subtract(gained.by)
+			lost.total.remove(lost.by)
+			gained.total.remove(gained.by)
 			keepMoved(lost, gained)
 		}
-	})
+	}, sameEnds, sameClient)
 }
 
 // repay gives the calls of a virtual node that are not sent yet to the edges that it owes.
@@ -184,7 +211,7 @@ func (l *ledger) repay(e *entry) {
 		}
 		for _, at := range [...]int{atCalls, atErrors} {
 			if n := min(unsent.by.classic[at], debt.by.classic[at]); n > 0 {
-				e.total.subtract(unsent.take(at, n).by)
+				e.total.remove(unsent.take(at, n).by)
 				debt.total.add(debt.take(at, n).by)
 			}
 		}

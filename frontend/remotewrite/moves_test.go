@@ -143,6 +143,29 @@ func TestRecountWhileStopped(t *testing.T) {
 	})
 }
 
+// TestLateCallsBesideADeletion: the calls that are gone have not moved to the series of the late ones.
+func TestLateCallsBesideADeletion(t *testing.T) {
+	inBubble(t, "", func(w *world) {
+		w.start(nil)
+		began := time.Now()
+		for range 5 {
+			w.add(edgeOf("web", "shop"), span("deleted", began))
+		}
+		time.Sleep(10 * time.Minute)
+		w.change(func() {
+			for _, c := range w.calls {
+				c.gone = true
+			}
+		})
+		for _, late := range []*call{edgeOf("web", "pay"), edgeOf("cron", "shop"), span("late", began), span("late", began)} {
+			late.start = began
+			w.add(late)
+		}
+		time.Sleep(settling)
+		w.exact(false)
+	})
+}
+
 // TestLaterCopyOfASpan replaces spans that were sent by copies that last longer. One has another status too.
 func TestLaterCopyOfASpan(t *testing.T) {
 	for _, late := range []time.Duration{100 * time.Second, 10 * time.Minute} {
