@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 	"github.com/clewtrace/clew/storage/trace"
@@ -51,6 +52,9 @@ func (l *limitedQuerier) Run(ctx context.Context, c call.Call) (any, error) {
 	}
 	if req, ok := c.Request.(*traceql.MetricsRequest); ok {
 		c.Request = l.limitExemplars(c.Tenant, req)
+	}
+	if req, ok := c.Request.(*rollups.Request); ok {
+		c.Request = l.withoutNeedlessWeights(ctx, c.Tenant, req)
 	}
 	return l.next.Run(ctx, c)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -108,7 +109,7 @@ func (a *api) monitor(what *monitored) frontend.Handler {
 		if err != nil {
 			return err
 		}
-		q.weighted = a.fe.Weighted(id)
+		q.weighted = a.fe.Weighted(r.Context(), a.ql, id, rollups.Of(q.first.Add(-q.ratePer)), rollups.Of(q.last)+1)
 		got, err := a.askMonitored(r.Context(), id, what, q)
 		if err != nil {
 			return err
