@@ -24,7 +24,8 @@ func (q *Querier) CountErrors(ctx context.Context, id tenant.ID, req *errorcount
 		return nil, err
 	}
 	return runKind(ctx, q, call.CountErrors, snapshot.Request{Tenant: id, Kind: "errors"}, func(ctx context.Context, s *view.Set) (*errorcount.Answer, error) {
-		s.DependsOn(derived.Parts{Operations: true, Weights: true})
+		s.DependsOn(derived.Parts{Operations: true})
+		s.DependsOnWeights(req.Start)
 		s.DependsOn(reader.Derived)
 		return exec.Errors(ctx, s, req, reader)
 	})

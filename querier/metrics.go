@@ -94,7 +94,9 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	}
 	return view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "metrics", Shard: req.Shard, Explain: req.Explain}, func(ctx context.Context, s *view.Set) error {
 		s.DependsOn(scan.DerivedIn(req.Query))
-		s.DependsOn(derived.Parts{Weights: req.Query.ReadsWeights()})
+		if req.Query.ReadsWeights() {
+			s.DependsOnWeights(req.Start)
+		}
 		return exec.Metrics(ctx, s, m, progress, answer)
 	})
 }
@@ -113,7 +115,10 @@ func (q *Querier) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reques
 		}
 	}
 	return runKind(ctx, q, call.Rollups, snapshot.Request{Tenant: id, Kind: "minutes", Explain: req.Explain}, func(ctx context.Context, s *view.Set) (*rollups.Answer, error) {
-		s.DependsOn(derived.Parts{Operations: req.By&rollups.ByOperation != 0, Weights: req.Weighted, Environments: req.View().Needs()&rollups.ByEnvironment != 0})
+		s.DependsOn(derived.Parts{Operations: req.By&rollups.ByOperation != 0, Environments: req.View().Needs()&rollups.ByEnvironment != 0})
+		if req.Weighted {
+			s.DependsOnWeights(req.Within().Start)
+		}
 		return rollup.Answer(ctx, s, req)
 	})
 }

@@ -17,7 +17,18 @@ func (s *Set) DependsOn(used derived.Parts) {
 		s.NameMissing(storage.FailedSource{Name: "environments", Kind: storage.FailureOther,
 			Reason: "the tenants differ in limits.metrics.environment_attribute, so the default attributes were used: query them one by one"})
 	}
-	if used.Weights && mixed.Weights {
+	if used.Weights {
+		s.DependsOnWeights(0)
+	}
+}
+
+// DependsOnWeights is DependsOn for the weights of the spans from a time on.
+func (s *Set) DependsOnWeights(start uint64) {
+	if s.Derived.LacksHistory() {
+		s.NameMissing(storage.FailedSource{Name: "earlier sampling ratios", Kind: storage.FailureOther,
+			Reason: "their history could not be read from the store, so all spans have the present ratios: try again, or see Clew's log"})
+	}
+	if s.Derived.MixesWeightsFrom(start) {
 		s.NameMissing(storage.FailedSource{Name: "weights from attributes", Kind: storage.FailureOther,
 			Reason: "the tenants differ in limits.metrics.weight_attribute or sampling_ratios, so only thresholds in trace states and what all of them have set were used: query them one by one"})
 	}

@@ -59,6 +59,9 @@ type Rules struct {
 
 	text, operationsID, weightsID, environmentsID string
 	mixed                                         Parts
+	// The tenants of Shared rules had different ratios for some spans that start before this time, in milliseconds.
+	mixedUntil   int64
+	lacksHistory bool
 }
 
 // Compile checks a configuration. It returns nil for the defaults. An error is a *ConfigError.
@@ -197,6 +200,8 @@ func (r *Rules) Shared(o *Rules) *Rules {
 	a, b := r.orDefaults(), o.orDefaults()
 	shared, _ := compile(a.config.shared(b.config)) // a part of a valid configuration is valid
 	shared.mixed = a.differences(b)
+	shared.mixedUntil = max(a.mixedUntil, b.mixedUntil, lastDifference(&a.config, &b.config))
+	shared.lacksHistory = a.lacksHistory || b.lacksHistory
 	if shared.text == "" && shared.mixed == (Parts{}) {
 		return nil
 	}
@@ -222,13 +227,13 @@ func (c Config) shared(o Config) Config {
 func (r *Rules) differences(o *Rules) Parts {
 	return Parts{
 		Operations:   r.mixed.Operations || o.mixed.Operations || r.operationsID != o.operationsID,
-		Weights:      r.mixed.Weights || o.mixed.Weights || r.weightsID != o.weightsID,
+		Weights:      r.mixed.Weights || o.mixed.Weights || !r.config.weighsLike(&o.config),
 		Environments: r.mixed.Environments || o.mixed.Environments || r.config.EnvironmentAttribute != o.config.EnvironmentAttribute,
 	}
 }
 
 // Mixed returns the parts in which the tenants of Shared rules differ. An answer that depends on such a
-// part must say so.
+// part must say so. For the weights of old spans, see MixesWeightsFrom.
 func (r *Rules) Mixed() Parts { return r.orDefaults().mixed }
 
 type rulesKey struct{}

@@ -37,6 +37,33 @@ func (r *Rules) WithRatios(current map[string]float64, earlier []RatioPeriod) (*
 	return Compile(c)
 }
 
+// WithoutHistory returns the rules of a tenant whose earlier ratios could not be read.
+func (r *Rules) WithoutHistory() *Rules {
+	c := *r.orDefaults()
+	c.lacksHistory = true
+	return &c
+}
+
+// LacksHistory reports whether old spans may have had other ratios than the rules give them. An answer that depends on
+// weights must say so.
+func (r *Rules) LacksHistory() bool { return r.orDefaults().lacksHistory }
+
+// MixesWeightsFrom reports whether the tenants of Shared rules differ in the weights of the spans from a time on, in
+// nanoseconds.
+func (r *Rules) MixesWeightsFrom(start uint64) bool {
+	return r.Mixed().Weights || int64(start/1e6) < r.orDefaults().mixedUntil
+}
+
+// lastDifference returns the end of the last earlier period in which two tenants had different ratios, or 0.
+func lastDifference(a, b *Config) (until int64) {
+	for _, p := range slices.Concat(a.EarlierRatios, b.EarlierRatios) {
+		if !maps.Equal(a.ratiosBefore(p.Until), b.ratiosBefore(p.Until)) {
+			until = max(until, p.Until)
+		}
+	}
+	return until
+}
+
 // ratiosBefore returns the ratios of the spans that start just before a time in milliseconds.
 func (c *Config) ratiosBefore(until int64) map[string]float64 {
 	for _, p := range c.EarlierRatios {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -57,6 +58,11 @@ func (c *Config) weightTexts() []string {
 		return nil
 	}
 	return slices.Concat([]string{c.WeightAttribute, c.WeightAttributeIs}, ratioTexts(c.SamplingRatios), periodTexts(c.EarlierRatios))
+}
+
+// weighsLike reports whether both give new spans the same weights.
+func (c *Config) weighsLike(o *Config) bool {
+	return c.WeightAttribute == o.WeightAttribute && c.WeightAttributeIs == o.WeightAttributeIs && maps.Equal(c.SamplingRatios, o.SamplingRatios)
 }
 
 func (c *Config) hasRatios() bool { return len(c.SamplingRatios)+len(c.EarlierRatios) > 0 }

@@ -143,8 +143,8 @@ func TestRatiosApplyFromWhenTheyWereSet(t *testing.T) {
 	other := mustCompile(t, Config{SamplingRatios: map[string]float64{"shop": 0.01}, EarlierRatios: []RatioPeriod{{at + 2500, map[string]float64{"shop": 0.1}}}})
 	const want = `{"sampling_ratios":{"shop":0.01},"earlier_ratios":[{"until":1000000001000},` +
 		`{"until":1000000002000,"ratios":{"shop":0.1}},{"until":1000000002500},{"until":1000000003000}]}`
-	if shared := rules.Shared(other); shared.String() != want || !shared.Mixed().Weights {
-		t.Errorf("two tenants share %s, and differ in %+v", shared, shared.Mixed())
+	if shared := rules.Shared(other); shared.String() != want || !shared.MixesWeightsFrom(at*1e6+3e9-1) || shared.MixesWeightsFrom(at*1e6+3e9) {
+		t.Errorf("two tenants share %s, and differ until %d", shared, shared.mixedUntil)
 	}
 }
 

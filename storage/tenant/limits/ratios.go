@@ -156,7 +156,10 @@ func (s *Source) reloadRatios(ctx context.Context, e *entry) error {
 		return fmt.Errorf("update the history of sampling ratios: %w", err)
 	}
 	s.mu.Lock()
-	e.ratios.history = stored.Value
+	e.ratios.history, s.histories[e.id] = stored.Value, stored.Value
+	if stored.Value.isEmpty() {
+		delete(s.histories, e.id)
+	}
 	e.ratios.unrecorded = !maps.Equal(e.ratios.configured, known.configured)
 	if !reflect.DeepEqual(stored.Value, known.history) {
 		s.compute(e, time.Now())

@@ -131,6 +131,15 @@ func TestRatiosWhileSettingsDiffer(t *testing.T) {
 		l.use(30, old, compactor, changed)
 		l.want("10 <2m 100", old, compactor, changed)
 
+		time.Sleep(10 * time.Minute)
+		l.down.Store(true)
+		l.want("10 <2m 100", changed)
+		if fresh := l.start(RecordsRatios, "0.01", ""); changed.Derived("a").LacksHistory() || !fresh.Derived("a").LacksHistory() {
+			t.Error("while the store is down, a process does not say whether it knows the history")
+		}
+		l.down.Store(false)
+		l.use(1, changed)
+
 		l.must(l.store.Delete(l.Context(), ratiosKey))
 		l.use(1, changed)
 		l.want("100", changed)

@@ -62,6 +62,8 @@ type Source struct {
 	lastErrors map[string]string // the last logged error, by file or object key
 	// configuredAt is when the configuration or the file was last taken. An idle tenant's ratios have changed then.
 	configuredAt time.Time
+	// histories has those that are not empty, so that an idle tenant can return while the store is slow.
+	histories map[tenant.ID]*ratioHistory
 
 	hiding hiding
 }
@@ -117,7 +119,8 @@ func New(cfg Config, o Options) (*Source, error) {
 	if bad := append(setting.CheckAll(&cfg), cfg.Check()...); len(bad) > 0 {
 		return nil, fmt.Errorf("limits.%w", bad[0])
 	}
-	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), tenants: new(sync.Map), lastErrors: map[string]string{}, configuredAt: time.Now()}
+	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), tenants: new(sync.Map), lastErrors: map[string]string{}, configuredAt: time.Now(),
+		histories: map[tenant.ID]*ratioHistory{}}
 	s.hiding.file = o.CopyFile
 	if err := s.hiding.read(); err != nil {
 		return nil, err
@@ -203,6 +206,7 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 	defer s.mu.Unlock()
 	e := &entry{id: id, lastUsed: time.Now(), loading: make(chan struct{}, 1)}
 	e.storedLayer = s.hiding.of(id)
+	e.ratios.history = s.histories[id]
 	e.changes.Add(1)
 	e.used.Store(true)
 	s.compute(e, s.configuredAt)
@@ -227,7 +231,9 @@ func (s *Source) compute(e *entry, since time.Time) {
 			"tenant", e.id, "err", errors.Join(l.misread...))
 	}
 	s.noteRatios(e, l.derived.Config().SamplingRatios, since)
-	l.weighBy(e.ratios.history)
+	if l.weighBy(e.ratios.history); e.ratios.history == nil && len(e.ratios.configured) > 0 && s.opts.Store != nil {
+		l.derived = l.derived.WithoutHistory()
+	}
 	e.limits.Store(l)
 }
 
