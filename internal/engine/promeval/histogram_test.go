@@ -134,7 +134,7 @@ func compareWindows(t *testing.T, r *rand.Rand, src *source, query string, expec
 		if err != nil {
 			t.Fatal(text, err)
 		}
-		if m := res.Value.(promql.Matrix); len(m) != 3 || len(m[0].Floats) < 5 || len(res.Warnings) != map[bool]int{false: 1}[weighted] {
+		if m := res.Value.(promql.Matrix); len(m) != 3 || len(m[0].Floats) < 5 || len(res.Warnings) > 0 {
 			t.Fatalf("%s: %d series, %q", text, len(m), res.Warnings)
 		}
 		for _, s := range res.Value.(promql.Matrix) {

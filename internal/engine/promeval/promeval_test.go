@@ -120,6 +120,9 @@ func TestAsksForLittle(t *testing.T) {
 		{"sum(increase(%s[30d]))", 600, 60, []rollups.Request{{From: m - 43200, To: m - 43190, Step: 1}, {From: m - 43190, To: m, Step: 43190}, {From: m, To: m + 10, Step: 1}, {From: m - 43260, To: m - 43200, Step: 1}}},
 		{`%s{job="x"} or up`, 0, 1, nil},
 	} {
+		for i := range c.want {
+			c.want[i].Weighted = !strings.HasPrefix(c.query, "group") // which needs no counts
+		}
 		src := &source{}
 		e := New(DefaultConfig(), Options{Source: src, Limits: withLimits(t, func(c *limits.Config) { c.Metrics.Attributes = []string{"resource.zone", "span.http.route"} })})
 		if graph(t, e, fmt.Sprintf(c.query, calls), 0, c.to, c.step); !reflect.DeepEqual(src.asked, c.want) {
