@@ -109,7 +109,9 @@ func (r *rollingUpdate) wantNoMigrations() {
 func (r *rollingUpdate) compare(bin string) {
 	t := r.t
 	t.Helper()
-	alone, err := harness.Launch(t, bin, nil, t.TempDir(), "--set", "self_tracing.enabled=false")
+	// The frontends decide whether dependencies count weights, and 0.6.0 does not by default.
+	weighted := fmt.Sprint("limits.metrics.weighted=", r.of("frontend")[0].bin == r.present)
+	alone, err := harness.Launch(t, bin, nil, t.TempDir(), "--set", "self_tracing.enabled=false", "--set", weighted)
 	if err != nil {
 		t.Fatal(err)
 	}
