@@ -1,5 +1,6 @@
 // Refused and cancelled requests, and the notices about requests, in a real browser.
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { axe } from './lib/axe.mjs';
 import { fixture } from './lib/fixture.mjs';
@@ -84,7 +85,7 @@ test('both downloads of a trace have its spans once, and its errors', async () =
       await f.page.getByRole('button', { name: form }).click();
       await f.page.locator('.json-line', { hasText: mark }).first().waitFor();
       const [download] = await Promise.all([f.page.waitForEvent('download'), f.page.getByRole('button', { name: 'Download' }).click()]);
-      files.push(await download.path());
+      files.push({ name: download.suggestedFilename(), mimeType: 'application/json', buffer: await readFile(await download.path()) });
     }
   }
   await f.open('/upload');
