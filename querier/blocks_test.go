@@ -115,21 +115,21 @@ type growing struct {
 }
 
 type growingSource struct {
-	storage.Source
+	storage.Scanner
 	grow func()
 }
 
 func (g *growing) Recent(ctx context.Context, id tenant.ID, version uint64) (r storage.Recent, newer uint64) {
 	r, _ = g.sets.Recent(ctx, id, version)
 	for i, s := range r.Sources {
-		r.Sources[i] = growingSource{s, g.grow}
+		r.Sources[i] = growingSource{s.(storage.Scanner), g.grow}
 	}
 	return r, 0
 }
 
 func (s growingSource) Search(ctx context.Context, q *storage.Query) ([]storage.Match, error) {
 	s.grow()
-	out, err := s.Source.Search(ctx, q)
+	out, err := s.Scanner.Search(ctx, q)
 	s.grow()
 	return out, err
 }

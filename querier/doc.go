@@ -37,6 +37,7 @@
 //   - count from the summary, count from the summary of a day, read corrections: what the compactor has precomputed.
 //   - count removed spans: the rollups of spans that retention rules have removed.
 //   - count copies: the pages that have duplicates or deleted traces.
+//   - merge copies of several sources: the traces with differing copies of a span, whose rows are hidden.
 //   - skip short traces: only the blocks and row groups that may have a long trace.
 //
 // Rollups answer rates, counts, and quantiles and histograms of duration. The query must use only service, name,

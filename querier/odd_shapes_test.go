@@ -5,6 +5,7 @@ package querier_test
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"strconv"
@@ -90,24 +91,25 @@ func TestOddShapesAreNotQuadratic(t *testing.T) {
 }
 
 type oddSpans struct {
-	n      int
+	n      int // copies count once
 	live   []byte
 	blocks *memoryBlocks
 }
 
 func newOddSpans(t *testing.T, n int, change func(s *oSpan, i int)) oddSpans {
-	spans := make([]*oSpan, n)
+	spans, distinct := make([]*oSpan, n), map[string]bool{}
 	for i := range spans {
 		spans[i] = &oSpan{trace: [16]byte{1, byte(i / 10), byte(i / 2560)}, id: [8]byte{7: byte(1 + i%10)}, parent: [8]byte{7: byte(i % 10)}, service: "a", name: "get", start: base + uint64(i), end: base + uint64(n)}
 		spans[i].resource = []oAttr{{"k8s.namespace.name", "n" + strconv.Itoa(i%2)}}
 		change(spans[i], i)
+		distinct[fmt.Sprint(spans[i].trace, spans[i].id, spans[i].service, spans[i].start)] = true
 	}
 	cache, err := block.NewCache(64<<20, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(cache.Close)
-	s := oddSpans{n, encode(t, spans[n/3:]), newMemoryBlocks(cache)}
+	s := oddSpans{len(distinct), encode(t, spans[n/3:]), newMemoryBlocks(cache)}
 	e := s.blocks.writeGroups(t, rand.New(rand.NewPCG(1, 1)), setOf(t, encode(t, spans[:2*n/3])), 0, 0)
 	s.blocks.objects(e.ID).local = true
 	return s

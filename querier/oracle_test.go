@@ -34,7 +34,8 @@ type oSpan struct {
 	start, end    uint64
 	attrs         []oAttr
 	resource      []oAttr
-	event         []oAttr // attributes of one event; nil = no event
+	event         []oAttr  // attributes of one event; nil = no event
+	otherNames    []string // those of its copies
 }
 
 // over returns the span's end time, or its start if the end is earlier.
@@ -167,14 +168,19 @@ func oracleSearch(spans []*oSpan, q *storage.Query, limit int) []storage.Summary
 }
 
 // TestOracle compares answers with the oracle's for every placement of the spans: live, in one block, in
-// several, partly flushed, after a restart, and with traces split over many sources.
+// several, partly flushed, after a restart, and with traces split over many sources. Every other
+// round sends differing copies.
 func TestOracle(t *testing.T) {
 	seed := testseed.New(t)
 	rounds, cases := effort.Rounds(t, 4, 16, 5000), 0
 	for round := range rounds {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
-		pushes := pushesOf(t, rng, spans)
+		sent := spans
+		if round%2 == 1 {
+			sent = inCopies(rng, spans)
+		}
+		pushes := pushesOf(t, rng, sent)
 		spread := make(sets, 1+rng.IntN(4))
 		for i := range spread {
 			spread[i] = columns.New(fmt.Sprint("set ", i), columns.DefaultOptions())
@@ -245,6 +251,15 @@ func check(t *testing.T, rng *rand.Rand, where string, q anyQuerier, spans []*oS
 		services[s.serviceName()] = true
 		byTrace[s.trace]++
 	}
+	overruled := map[string]map[storage.Operation]bool{}
+	for _, s := range spans {
+		if overruled[s.serviceName()] == nil {
+			overruled[s.serviceName()] = map[storage.Operation]bool{}
+		}
+		for _, name := range s.otherNames {
+			overruled[s.serviceName()][storage.Operation{Name: name, Kind: uint8(s.kind)}] = true
+		}
+	}
 	list, _, err := q.Services(ctx, tenant.Single)
 	if err != nil || len(list) != len(services) || !slices.IsSorted(list) {
 		t.Errorf("%s: services %q, %v; want %v", where, list, err, services)
@@ -257,6 +272,8 @@ func check(t *testing.T, rng *rand.Rand, where string, q anyQuerier, spans []*oS
 			}
 		}
 		ops, _, err := q.Operations(ctx, tenant.Single, service)
+		// The lists also have the names of copies that do not count.
+		ops = slices.DeleteFunc(ops, func(op storage.Operation) bool { return overruled[service][op] && !want[op] })
 		if err != nil || len(ops) != len(want) {
 			t.Errorf("%s: operations of %s: %v, %v; want %v", where, service, ops, err, want)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage"
@@ -85,15 +86,20 @@ func linesOf(t *trace.Trace) (out []string) {
 func textOf(rs ptrace.ResourceSpans, ss ptrace.ScopeSpans, s ptrace.Span) string {
 	one := ptrace.NewTraces()
 	r := one.ResourceSpans().AppendEmpty()
-	for _, key := range slices.Sorted(maps.Keys(rs.Resource().Attributes().AsRaw())) {
-		v, _ := rs.Resource().Attributes().Get(key)
-		v.CopyTo(r.Resource().Attributes().PutEmpty(key))
+	copySorted := func(from, to pcommon.Map) {
+		to.Clear()
+		for _, key := range slices.Sorted(maps.Keys(from.AsRaw())) {
+			v, _ := from.Get(key)
+			v.CopyTo(to.PutEmpty(key))
+		}
 	}
+	copySorted(rs.Resource().Attributes(), r.Resource().Attributes())
 	r.SetSchemaUrl(rs.SchemaUrl())
 	to := r.ScopeSpans().AppendEmpty()
 	ss.Scope().CopyTo(to.Scope())
 	to.SetSchemaUrl(ss.SchemaUrl())
 	s.CopyTo(to.Spans().AppendEmpty())
+	copySorted(s.Attributes(), to.Spans().At(0).Attributes())
 	b, err := (&ptrace.JSONMarshaler{}).MarshalTraces(one)
 	if err != nil {
 		panic(err) // of a trace that was decoded

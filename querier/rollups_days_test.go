@@ -130,6 +130,10 @@ func TestDaysOracle(t *testing.T) {
 		}
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := fleetOfDays(t, rng)
+		if round%2 == 1 { // of few spans, so that other days keep their summaries
+			n := rng.IntN(len(f.spans))
+			f.spans = rollupstest.WithCopies(rng, f.spans, n, n+25)
+		}
 		var workers []dispatch.Worker
 		for n := range 3 {
 			workers = append(workers, workerOf(t, n, f.querierWithout(), nil))
@@ -175,7 +179,7 @@ func TestDaysOracle(t *testing.T) {
 			f.note()
 			check(w)
 		}
-		if n := sumOf(t, sharded.metrics, "clew_frontend_unsharded_queries_total", ""); n > 0 || used["no days"] > 0 {
+		if n := sumOf(t, sharded.metrics, "clew_frontend_unsharded_queries_total", "manifest"); n > 0 || used["no days"] > 0 {
 			t.Fatalf("round %d: %v queries were not sharded; summaries were used in %v", round, n, used)
 		}
 	}
@@ -331,6 +335,7 @@ func TestDamagedDays(t *testing.T) {
 var keepDays = flag.Bool("keep-days", false, "write the fixture of a new version of the summaries of days")
 
 // TestKeptDays checks the names and the bytes of version 1, as 0.6.0 has written them. Any change of them needs new kinds.
+// The operations of 0.6.0 count differing copies twice, so they must no longer be found.
 func TestKeptDays(t *testing.T) {
 	f, from := steadyDays(t, 2, 3)
 	dir, w := filepath.Join("testdata", "days1"), truthOf(f, nil)
@@ -339,6 +344,13 @@ func TestKeptDays(t *testing.T) {
 			continue
 		}
 		file := filepath.Join(dir, filepath.Base(n.Key(tenant.Single)))
+		if n.Kind == corrections.DayOperations {
+			former := n
+			former.Digest -= corrections.CopiesRule
+			if _, err := os.Stat(filepath.Join(dir, filepath.Base(former.Key(tenant.Single)))); err != nil || former == n {
+				t.Errorf("the name of 0.6.0 is not %v: %v", former, err)
+			}
+		}
 		if *keepDays {
 			os.MkdirAll(dir, 0o755)
 			os.WriteFile(file, made, 0o644)

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -198,13 +199,16 @@ func sampledCalls(list []rollups.Series) (n float64) {
 
 func minutesRounds(t *testing.T) int { return oracleRounds(t, 6, 20, 1000) }
 
-// TestRollupsOracle queries one querier repeatedly while spans arrive late and twice, are flushed,
-// merged, expired and deleted. The cache must never serve an outdated result.
+// TestRollupsOracle queries one querier repeatedly while spans arrive late, twice and in differing copies, are
+// flushed, merged, expired and deleted. The cache must never serve an outdated result.
 func TestRollupsOracle(t *testing.T) {
 	seed, steps := testseed.New(t), map[string]int{}
 	for round := range minutesRounds(t) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
+		if round%2 == 1 {
+			f.spans = rollupstest.WithCopies(rng, f.spans, 0, len(f.spans))
+		}
 		var usual []*rollups.Request
 		for range 3 {
 			usual = append(usual, rollupstest.RandomRequest(rng, minutesBegin))
@@ -231,7 +235,7 @@ func TestRollupsOracle(t *testing.T) {
 			}
 		}
 	}
-	for _, step := range []string{"count", "count from the index", "count from memory", "count copies", "count traces of several sources", "read links"} {
+	for _, step := range []string{"count", "count from the index", "count from memory", "count copies", "count traces of several sources", "read links", view.MergedStep} {
 		if steps[step] == 0 && effort.AtLeast(t, effort.Full) {
 			t.Errorf("no query has taken the step %q: %v", step, steps)
 		}

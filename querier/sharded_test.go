@@ -209,9 +209,9 @@ func printedErrors(t *testing.T, a *errorcount.Answer) string {
 
 // TestShardedOracle is TestCombinedOracle for queries that several queriers share. Queriers come and go, so
 // their caches hold the results of other shards. One of them fails at random. Each query is asked with a lead,
-// without one, and whole.
+// without one, and whole. Every other round has differing copies of spans.
 func TestShardedOracle(t *testing.T) {
-	seed, rounds := testseed.New(t), max(minutesRounds(t)/10, 1)
+	seed, rounds := testseed.New(t), max(minutesRounds(t)/10, 2)
 	shards := 0.0 // per query, in the round that had the most
 	// A round may have too few blocks to share, so the test goes on until one had enough.
 	for round := 0; round < rounds || shards < 2; round++ {
@@ -222,6 +222,10 @@ func TestShardedOracle(t *testing.T) {
 		f := newFleet(t, rng)
 		withRestartsAndRareNames(f)
 		withSampling(f)
+		hasCopies := round%2 == 1
+		if hasCopies {
+			f.spans = rollupstest.WithCopies(rng, f.spans, 0, len(f.spans))
+		}
 		f.blocks.notes = notes{}
 		var calls atomic.Int64
 		failing := intercepted(func(method string) (string, error) {
@@ -260,7 +264,7 @@ func TestShardedOracle(t *testing.T) {
 				}
 			}
 		}
-		if n := sumOf(t, s.metrics, "clew_frontend_unsharded_queries_total", ""); n > 0 {
+		if n := sumOf(t, s.metrics, "clew_frontend_unsharded_queries_total", ""); n > sumOf(t, s.metrics, "clew_frontend_unsharded_queries_total", "copies") || n > 0 && !hasCopies {
 			t.Fatalf("round %d: %v queries were not sharded", round, n)
 		}
 		if n := sumOf(t, led.metrics, "clew_frontend_retries_total", "manifest"); n > 0 {

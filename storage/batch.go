@@ -11,7 +11,7 @@ import (
 type Scanner interface {
 	Source
 	// Batches divides the source into batches of some tens of thousands of rows, without reading columns.
-	// All spans that the source has of a trace are in one batch, and duplicates appear once.
+	// All spans that the source has of a trace are in one batch, and the copies of a span appear as one.
 	Batches(ctx context.Context) ([]Batch, error)
 }
 
@@ -113,8 +113,8 @@ type TraceRows struct {
 	// Mark, if not 0, is a random number that identifies these TraceRows, so that another process need not
 	// fetch them twice.
 	Mark uint64
-	// Source, if not 0, is a random number that identifies a set of live columns. Live columns are
-	// append-only, so two traces with the same Source, ordinal and row count have the same spans.
+	// Source, if not 0, is a random number that identifies a set of live columns, until that merges the copies
+	// of a span. Two traces with the same Source, ordinal and row count have the same spans.
 	Source uint64
 }
 

@@ -198,3 +198,15 @@ func (c *Completeness) Complete() bool { return len(c.Failed) == 0 && !c.Replayi
 
 // StatusError is the number of OTLP's error status code.
 const StatusError = 2
+
+// VaryingFields returns the number of conditions on fields in which the copies of a span may differ.
+func (q *Query) VaryingFields() int {
+	n := len(q.Tags)
+	if q.Operation != "" {
+		n++
+	}
+	if q.MinDuration > 0 || q.MaxDuration > 0 {
+		n++
+	}
+	return n
+}

@@ -61,7 +61,7 @@ func twoTellings(t *testing.T, seed uint64, at time.Time, traces, portions int) 
 			if len(out.some) < 16 && (s.kind == ptrace.SpanKindClient || s.status == ptrace.StatusCodeError) {
 				out.some = append(out.some, fmt.Sprintf("trace=%x&span=%x", id, s.id))
 			}
-			// Another span with the same ID: the other end of a call, one that looks the same, or
+			// Another span with the same ID: the other end of a call, one that looks almost the same, or
 			// any other.
 			if s.kind == ptrace.SpanKindClient || rng.IntN(4) == 0 {
 				twin := *s
@@ -72,6 +72,9 @@ func twoTellings(t *testing.T, seed uint64, at time.Time, traces, portions int) 
 				case rng.IntN(2) == 0:
 					twin = *randomSeen(rng, id, begin)
 					twin.id, twin.parent, twin.start = s.id, s.parent, s.start
+				}
+				if twin.kind == s.kind && twin.service == s.service { // or it would be a copy
+					twin.start, twin.end = twin.start.Add(time.Microsecond), twin.end.Add(time.Microsecond)
 				}
 				add(&twin)
 			}

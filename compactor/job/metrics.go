@@ -43,7 +43,7 @@ func newMetrics(reg prometheus.Registerer) *Metrics {
 		Orphans:       counter("orphans_total", "Unfinished blocks that sweeps have found."),
 		IndexedTraces: counter("noted_traces_total", "Traces written to the trace index, which saves searches from checking every block for the spans of a trace that pauses. Each rebuild of the index counts all of its traces again."),
 		Compared:      counter("compared_blocks_total", "Blocks that were checked for duplicate spans and added to the duplicate index, so that queries need not compare them."),
-		LeftOpen:      counter("uncompared_pairs_total", "Pairs of blocks that queries must check for duplicates themselves, because one block is damaged or the two share too much."),
+		LeftOpen:      counter("uncompared_pairs_total", "Pairs of blocks that queries must check for duplicates themselves, because one block is damaged, or the two share too much or have differing copies of a span."),
 		Corrections:   counter("noted_corrections_total", "Precomputed edge deltas for calls that cross blocks or are known from span links, so that service graph queries need not read the block's spans."),
 		Upgraded:      counter("upgraded_blocks_total", "Outdated blocks that were rewritten; see compactor.upgrade_rate_bytes."),
 		Failures:      f.NewCounterVec(prometheus.CounterOpts{Name: "clew_compactor_merge_failures_total", Help: "Failed merges, by reason: damaged (an input block is damaged), refused (another compactor merged or removed an input) or failed (any other error)."}, []string{"reason"}),

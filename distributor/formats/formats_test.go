@@ -136,6 +136,19 @@ func TestZipkinPeculiarities(t *testing.T) {
 			t.Errorf("%d spans, %v", len(s), s[0].Attributes().AsRaw())
 		}
 	})
+	t.Run("parts of a span", func(t *testing.T) {
+		s := read(t, `[{"traceId":"1","id":"1","tags":{"late":"1"}},{"traceId":"1","id":"1","kind":"SERVER","timestamp":5,"localEndpoint":{"serviceName":"a"}},
+			{"traceId":"1","id":"1","kind":"CLIENT","name":"other"}]`)
+		for _, s := range s {
+			isPart := s.StartTimestamp() == 5000 && s.Kind() == ptrace.SpanKindServer && s.resource["service.name"] == "a"
+			if isPart == (s.Name() == "other") {
+				t.Errorf("%q is a %s of %v at %d", s.Name(), s.Kind(), s.resource, s.StartTimestamp())
+			}
+		}
+		if len(s) != 3 {
+			t.Errorf("%d spans", len(s))
+		}
+	})
 	t.Run("no time", func(t *testing.T) {
 		s := read(t, `[{"traceId":"1","id":"1","annotations":[{"timestamp":1700000000000000,"value":"a"}]},{"traceId":"1","id":"2","duration":7}]`)
 		if s[0].StartTimestamp() != start*1000 || s[0].tag(noStart) == nil {

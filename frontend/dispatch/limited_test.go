@@ -53,8 +53,9 @@ func markedSpans(t *testing.T, id byte, start time.Time) []byte {
 		return rs, ss, s
 	}
 	add("shop", "cart", 1, 0)
-	for span := range byte(2) { // with one ID: they look the same once they are redacted
+	for span := range byte(2) { // with one ID
 		rs, ss, s := add("pay", "ledger", 2, 1)
+		s.SetStartTimestamp(s.StartTimestamp() + pcommon.Timestamp(span))
 		mark := func(m pcommon.Map) {
 			m.PutStr("key."+marker, marker)
 			m.PutStr("value", fmt.Sprint(marker, span))

@@ -29,7 +29,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		}, []string{"reason"}),
 		unsharded: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "clew_frontend_unsharded_queries_total",
-			Help: "Large queries that one querier had to answer alone, by reason: manifest if the queriers kept using different versions of the manifest or of the tenant's rules.",
+			Help: "Large queries that one querier had to answer alone, by reason: manifest if the queriers kept using different versions of the manifest or of the tenant's rules, and copies if differing copies of a span lie in several blocks.",
 		}, []string{"reason"}),
 	}
 }

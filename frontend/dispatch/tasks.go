@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -82,11 +83,16 @@ func (r *taskRun) runTasks(ctx context.Context, how call.Sharding) ([]any, error
 		}
 	}
 	if r.shards = d.shardsFor(r.work, minAggregateShards); len(r.shards) > 1 {
-		if parts, err := r.runWithLive(ctx, how); !errors.Is(err, errNoAgreement) {
+		parts, err := r.runWithLive(ctx, how)
+		if !errors.Is(err, errNoAgreement) {
 			d.metrics.shards.Observe(float64(len(r.shards)))
 			return parts, err
 		}
-		d.metrics.unsharded.WithLabelValues("manifest").Inc()
+		reason := "manifest"
+		if errors.Is(err, plan.ErrDifferingCopies) {
+			reason = "copies"
+		}
+		d.metrics.unsharded.WithLabelValues(reason).Inc()
 	}
 	d.metrics.shards.Observe(1)
 	results, err := r.runShards(ctx, shardsOf(1), plan.Task{Totals: true})
@@ -127,6 +133,9 @@ var errNoAgreement = errors.New("the queriers use different versions of the mani
 func (r *taskRun) agree(ctx context.Context) ([]any, error) {
 	for range maxRounds {
 		results, err := r.round(ctx)
+		if errors.Is(err, plan.ErrDifferingCopies) { // another round would find them again
+			return nil, fmt.Errorf("%w: %w", errNoAgreement, err)
+		}
 		if err != nil && !errors.Is(err, plan.ErrOtherManifest) {
 			return nil, err
 		}

@@ -211,8 +211,9 @@ func TestFindSpansEqualsBruteForce(t *testing.T) {
 func TestFindSpansWithEqualKeys(t *testing.T) {
 	td := ptrace.NewTraces()
 	spans := td.ResourceSpans().AppendEmpty().ScopeSpans().AppendEmpty().Spans()
-	for _, name := range []string{"a", "b", "c"} {
+	for name, kind := range map[string]ptrace.SpanKind{"a": ptrace.SpanKindInternal, "b": ptrace.SpanKindProducer, "c": ptrace.SpanKindConsumer} {
 		s := spans.AppendEmpty()
+		s.SetKind(kind) // or they would be copies
 		s.SetTraceID([16]byte{1})
 		s.SetSpanID([8]byte{1})
 		s.SetStartTimestamp(pcommon.Timestamp(ft.Epoch))

@@ -69,6 +69,24 @@ func TestOTLPIsLossless(t *testing.T) {
 	}
 }
 
+// TestExportMergesCopies exports a span whose parts lie in two blocks, by a query that neither part matches.
+func TestExportMergesCopies(t *testing.T) {
+	l := newLab(t)
+	request := func(keys ...string) []byte {
+		td := ptrace.NewTraces()
+		_, s := addSpan(td, "shop", 1)
+		for _, key := range keys {
+			s.Attributes().PutInt(key, 1)
+		}
+		return marshal(t, td)
+	}
+	l.add(smallPages, request("a"))
+	l.add(smallPages, request("b"))
+	for _, query := range []string{`{ span.a = 1 && span.b = 1 }`, `{ span.a = 1 && span.b = 1 } | count() > 0`} {
+		expectOnce(t, query, identities(t, readFiles(t, l.export("--format", "otlp", "--query", query))...), identities(t, request("a", "b")))
+	}
+}
+
 func TestSelections(t *testing.T) {
 	effort.RequireSuite(t, effort.DuckDB)
 	l := newLab(t)

@@ -2,6 +2,7 @@
 // creates them, and so does an ingester that takes over from another.
 //
 // Of two equal spans, the one in the earlier part is the original and the other is the duplicate.
+// Copies of a span that are not equal are listed for both sources.
 // The compactor's duplicate index covers most pairs of blocks. Other pairs that overlap in time are
 // compared once (package storage/crossblock/duplicates), and the result is cached. If a query is
 // sharded by trace or by row group, each shard compares only its own traces.
@@ -25,16 +26,20 @@ import (
 
 // Finder finds the duplicates among some sources of a snapshot.
 type Finder struct {
+	// OfAllShards has Find compare sources even if another shard of the query has their duplicates.
+	OfAllShards bool
+
 	s          *snapshot.Snapshot
 	redactions Redactions
 	index      *duplicates.Index
 	tables     []*duplicates.Table             // the compactor's, one for each tenant; nil until they are read
 	hourly     map[ulid.ULID]*duplicates.Table // for a very large tenant, that of the hour of each block in scope
 
-	scope    []int32
-	parts    []*snapshot.Part // of scope; nil until they are needed
-	compared map[*snapshot.Part]bool
-	found    map[int32][]Found // by the source that has the duplicates
+	scope     []int32
+	parts     []*snapshot.Part // of scope; nil until they are needed
+	compared  map[*snapshot.Part]bool
+	found     map[int32][]Found // by the source that has the duplicates
+	differing map[int32][]Found // by each of the two sources
 }
 
 // Found are the spans of Part that are duplicates of spans in Earlier.
@@ -43,14 +48,38 @@ type Found struct {
 	*duplicates.Copies
 }
 
+// PartIn returns the one of the two parts that belongs to a source.
+func (d Found) PartIn(source int32) *snapshot.Part {
+	if d.Part.Source == source {
+		return d.Part
+	}
+	return d.Earlier
+}
+
+// DifferingRows returns the differing copies in one of the two sources, as if they were duplicates of the other's. If
+// onlyLosers is set, it leaves out those that end last.
+func (d Found) DifferingRows(source int32, onlyLosers bool) Found {
+	later := d.Part.Source == source
+	if !later {
+		d.Part, d.Earlier = d.Earlier, d.Part
+	}
+	if onlyLosers {
+		return Found{d.Part, d.Earlier, d.LosersIn(later)}
+	}
+	return Found{d.Part, d.Earlier, d.DifferingIn(later)}
+}
+
 // NewFinder returns a Finder for the duplicates among the sources in scope.
 func NewFinder(s *snapshot.Snapshot, scope []int32, r Redactions) *Finder {
 	return &Finder{s: s, redactions: r, index: duplicates.NewIndex(s.Cache).Under(r.Digest()),
-		scope: scope, compared: map[*snapshot.Part]bool{}, found: map[int32][]Found{}}
+		scope: scope, compared: map[*snapshot.Part]bool{}, found: map[int32][]Found{}, differing: map[int32][]Found{}}
 }
 
 // All returns what was found so far, by the source that has the duplicates. Lists only grow.
 func (f *Finder) All() map[int32][]Found { return f.found }
+
+// Differing returns those of All that have differing copies, by each of their two sources.
+func (f *Finder) Differing() map[int32][]Found { return f.differing }
 
 // Find compares some sources with all others in the scope. It finds both the duplicates that they
 // have and the duplicates that others have of their spans.
@@ -92,7 +121,7 @@ func (f *Finder) addKnown(p *snapshot.Part) (unknown []*snapshot.Part) {
 			continue
 		}
 		earlier, later := inOrder(p, o)
-		if !f.s.Owns(later.Source) { // another shard hides those duplicates
+		if !f.OfAllShards && !f.s.Owns(later.Source) { // another shard hides those duplicates
 			continue
 		}
 		c, ok := f.known(earlier.Key, later.Key, f.asStored(p.Source, o.Source))
@@ -120,26 +149,35 @@ func (f *Finder) add(d Found) {
 	if d.Copies != nil {
 		f.found[d.Part.Source] = append(f.found[d.Part.Source], d)
 	}
+	if len(d.Differing()) > 0 {
+		for _, i := range [...]int32{d.Part.Source, d.Earlier.Source} {
+			f.differing[i] = append(f.differing[i], d)
+		}
+	}
 }
 
-// InTraces returns the duplicates that a part has in some of its traces, given by their hashes.
-// It compares no other traces, because proving two spans equal reads all columns of their pages.
+// InTraces returns the duplicates that a part has in some of its traces, given by their hashes, and
+// the copies there that do not end last. It compares no other traces, because proving two spans equal reads all columns of their pages.
 // It needs Snapshot.Parts for all sources.
 func (f *Finder) InTraces(ctx context.Context, p *snapshot.Part, wanted map[uint64]bool) (out []Found, err error) {
 	f.ReadIndex(ctx)
 	add := func(d Found) {
-		if d.Copies != nil {
+		if d.Copies != nil && d.Part == p {
 			out = append(out, d)
+		}
+		if len(d.Differing()) > 0 {
+			out = append(out, d.DifferingRows(p.Source, true))
 		}
 	}
 	var unknown []*snapshot.Part
 	for _, i := range f.s.All() {
 		for _, o := range f.s.PartsOf(i) {
-			if !f.mayShare(p, o) || o.Compare(p.Key) > 0 {
+			if !f.mayShare(p, o) {
 				continue
 			}
-			if c, ok := f.known(o.Key, p.Key, f.asStored(p.Source, o.Source)); ok {
-				add(Found{p, o, c})
+			earlier, later := inOrder(p, o)
+			if c, ok := f.known(earlier.Key, later.Key, f.asStored(p.Source, o.Source)); ok {
+				add(Found{later, earlier, c})
 			} else {
 				unknown = append(unknown, o)
 			}

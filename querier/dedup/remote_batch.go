@@ -103,6 +103,9 @@ func (b *remoteBatch) identify(ctx context.Context, by trace.Likeness, t *storag
 				return err
 			}
 			for k, n := 0, 0; k < len(there) && n < len(own); n++ {
+				for k+1 < len(there) && compareRemote(there[k], own[n]) < 0 { // 0.6.0 has a row for each differing copy
+					k++
+				}
 				if compareRemote(there[k], own[n]) == 0 {
 					if at, ok := slices.BinarySearch(rows, there[k].row); ok {
 						out[at] = ids[own[n].row]

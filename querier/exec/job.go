@@ -77,6 +77,8 @@ type Job[A Aggregator[A]] struct {
 	AddDay func(ctx context.Context, d *view.Day) (ok bool, err error)
 	// AddSplit, if not nil, adds some of the split traces to Total, and returns the others.
 	AddSplit func(ctx context.Context, traces []split.Trace) ([]split.Trace, error)
+	// AddMerged, if not nil, takes the place of Total.Merge for a fork with merged copies, whose traces have a weight.
+	AddMerged func(ctx context.Context, fork A, weight uint32) error
 	// AfterPass, if not nil, adds what depends on several sources. If a source fails meanwhile,
 	// the job starts again.
 	AfterPass func(ctx context.Context) error
@@ -158,6 +160,9 @@ func (j *Job[A]) pass(ctx context.Context) (again bool, err error) {
 			return false, err
 		}
 	}
+	if err := j.addMerged(ctx); err != nil {
+		return false, err
+	}
 	if j.mustRepeat(ctx) {
 		return true, nil
 	}
@@ -190,6 +195,9 @@ func (j *Job[A]) round(ctx context.Context, sources []int32) error {
 	}
 	facts, cached := make([]plan.Source, len(views)), make([]*Partial[A], len(views))
 	for k, v := range views {
+		if v.HasMergedSpans() {
+			j.points.splitPending(snapshot.StartsOf(v.Bounds()))
+		}
 		if j.Partials != nil {
 			cached[k] = j.Partials.Lookup(v)
 		}
@@ -261,7 +269,10 @@ const SplitStep = "count traces of several sources"
 
 // addSplitTraces joins the split traces that may matter, and adds them.
 func (j *Job[A]) addSplitTraces(ctx context.Context) error {
-	list, err := j.addWeightedSplit(ctx, append(j.seen.Split, j.Set.Taken()...))
+	list, err := j.tracesToJoin(ctx)
+	if err == nil {
+		list, err = j.addWeightedSplit(ctx, list)
+	}
 	if err == nil {
 		list, err = split.Distinct(ctx, list)
 	}

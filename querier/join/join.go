@@ -79,10 +79,13 @@ func (f *Fragment) rows() (from, to uint32) {
 
 // Traces joins traces, each given as a list of fragments, and removes duplicates. Traces in which spans
 // share an ID come last in the result, and their batches must implement storage.Identifier.
-func Traces(ctx context.Context, list [][]Fragment) (storage.Batch, error) {
+//
+// It leaves out the traces whose fragments may have differing copies of a span, and returns their indexes. A
+// view cannot merge those.
+func Traces(ctx context.Context, list [][]Fragment) (_ storage.Batch, withCopies []int, err error) {
 	j := &joined{numbers: map[*Part]int32{}}
 	var shared []int
-	err := computing(ctx, func() error {
+	err = computing(ctx, func() error {
 		for k, fragments := range list {
 			if k&1023 == 1023 && ctx.Err() != nil {
 				return ctx.Err()
@@ -98,13 +101,13 @@ func Traces(ctx context.Context, list [][]Fragment) (storage.Batch, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := j.addShared(ctx, list, shared); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	j.traces.First = append(j.traces.First, uint32(len(j.rows)))
-	return j, nil
+	return j, j.withCopies, nil
 }
 
 // computing runs step while holding one of the query's compute slots. step must not do I/O.
@@ -183,6 +186,8 @@ type joined struct {
 	traces  storage.TraceRows
 	tree    storage.Tree
 	hint    atomic.Pointer[[]storage.Field] // see newHint
+
+	withCopies []int // see Traces
 
 	// Working state for the trace that is being added.
 	builder  preorder.Tree

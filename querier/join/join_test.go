@@ -42,7 +42,7 @@ func TestTraces(t *testing.T) {
 	joined := 0
 	for round := range 20 {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
-		g := tracetest.New(rng, tracetest.Config{Traces: 1 + rng.IntN(20), Now: now, Distinct: round%2 == 0})
+		g := tracetest.New(rng, tracetest.Config{Traces: 1 + rng.IntN(20), Now: now, Distinct: round%2 == 0, Copies: round%4 == 3})
 		sets := make([]*columns.Set, 1+rng.IntN(4))
 		for i := range sets {
 			sets[i] = columns.New("set", columns.DefaultOptions())
@@ -82,9 +82,9 @@ func TestTraces(t *testing.T) {
 		for i, tr := range all {
 			list[i] = fragments[tr.ID]
 		}
-		b, err := join.Traces(t.Context(), list)
-		if err != nil {
-			t.Fatal(err)
+		b, withCopies, err := join.Traces(t.Context(), list)
+		if err != nil || len(withCopies) > 0 && round%4 != 3 {
+			t.Fatal(withCopies, err)
 		}
 		rows, err := b.Traces(t.Context())
 		if err != nil {
@@ -94,7 +94,12 @@ func TestTraces(t *testing.T) {
 		for i, id := range rows.IDs {
 			want[i] = all[slices.IndexFunc(all, func(tr *trace.Trace) bool { return tr.ID == id })]
 		}
-		joined += len(want)
+		if joined += len(want); len(want)+len(withCopies) != len(all) {
+			t.Fatalf("%d traces are joined and %d left out, of %d", len(want), len(withCopies), len(all))
+		}
+		if len(want) == 0 {
+			continue
+		}
 		rowstest.Check(t, []source{{sets[0].Parts()[0], []storage.Batch{b}}}, want)
 	}
 	t.Logf("%d traces joined", joined)

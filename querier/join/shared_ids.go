@@ -62,8 +62,16 @@ func (j *joined) addIdentified(ctx context.Context, list [][]Fragment, places []
 	}
 	return computing(ctx, func() error {
 		for _, k := range places {
-			if err := j.add(ctx, list[k], spans, func() bool { return true }); err != nil {
+			mayHaveCopies := false
+			err := j.add(ctx, list[k], spans, func() bool {
+				mayHaveCopies = slices.ContainsFunc(j.builder.Rivals, spans.mayBeCopies)
+				return !mayHaveCopies
+			})
+			if err != nil {
 				return err
+			}
+			if mayHaveCopies {
+				j.withCopies = append(j.withCopies, k)
 			}
 		}
 		return nil
@@ -132,6 +140,19 @@ func (p *identifiedPart) read(ctx context.Context, all storage.Batch) (err error
 	}
 	p.kinds, err = b.Column(ctx, storage.Field{Of: storage.OfKind})
 	return err
+}
+
+// mayBeCopies reports whether different fragments have spans of one kind among some rivals.
+func (s *identified) mayBeCopies(rivals []uint32) bool {
+	parts := map[int32]int32{} // by kind
+	for _, i := range rivals {
+		kind, own := s.Kind(i), s.gathered[i].part
+		if other, ok := parts[kind]; ok && other != own {
+			return true
+		}
+		parts[kind] = own
+	}
+	return false
 }
 
 // Kind implements preorder.TreeSpans.

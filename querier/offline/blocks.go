@@ -27,7 +27,7 @@ type Block struct {
 func (r *Reader) Blocks(ctx context.Context, within storage.TimeRange, yield func(*Block) error) error {
 	return r.run(ctx, func(ctx context.Context, s *view.Set) error {
 		sources := s.InRange(within)
-		s.Begin(view.Spans, slices.Clone(sources))
+		s.Begin(view.StoredSpans, slices.Clone(sources))
 		slices.Sort(sources) // the two parts of a block are then neighbours
 		var open *Block
 		for round := range slices.Chunk(sources, concurrency) {

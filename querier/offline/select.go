@@ -141,6 +141,9 @@ func (s *selector) selectAll(ctx context.Context, set *view.Set) error {
 			candidates, err = s.addStraddling(ctx, candidates, i)
 		}
 		if err == nil {
+			candidates, err = s.addWithCopies(ctx, candidates, i)
+		}
+		if err == nil {
 			err = s.selectSplit(ctx, candidates)
 		}
 		if err != nil {
@@ -148,7 +151,7 @@ func (s *selector) selectAll(ctx context.Context, set *view.Set) error {
 		}
 		maps.DeleteFunc(s.joined, func(_ trace.ID, last int) bool { return last <= k })
 	}
-	return nil
+	return checked(set, set.EachMerged(ctx, s.selectMerged))
 }
 
 // selectBatch passes on the selected spans of batch n, except for those of split traces.

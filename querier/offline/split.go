@@ -3,6 +3,7 @@ package offline
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/split"
@@ -48,6 +49,28 @@ func (s *selector) isPending(t *split.Trace) bool {
 	return !handled && (s.only == nil || s.only[t.ID])
 }
 
+// addWithCopies appends the traces of a source that may match only once their copies are merged.
+func (s *selector) addWithCopies(ctx context.Context, list []split.Trace, source int32) ([]split.Trace, error) {
+	found, err := s.set.TracesWithCopies(ctx, []int32{source})
+	if err = checked(s.set, err); err != nil {
+		return nil, err
+	}
+	return append(list, slices.DeleteFunc(found[0], func(t split.Trace) bool { return !s.isPending(&t) })...), nil
+}
+
+// selectMerged passes on those of some merged spans that are selected.
+func (s *selector) selectMerged(ctx context.Context, list []view.Merged) error {
+	traces := map[trace.ID]*wholeTrace{}
+	for _, m := range list {
+		w := &wholeTrace{retentionWeight: m.Weight}
+		for _, span := range Spans(m.OTLP) {
+			w.fragments.Add(&span)
+		}
+		traces[m.ID] = w
+	}
+	return s.selectIn(ctx, traces)
+}
+
 // selectSplit joins traces, a few at a time, and passes on their selected spans. It does not use Set.Join,
 // because that gives columns, from which the original OTLP cannot be restored.
 func (s *selector) selectSplit(ctx context.Context, list []split.Trace) error {
@@ -80,6 +103,11 @@ func (s *selector) join(ctx context.Context, list []split.Trace) error {
 	if err != nil {
 		return err
 	}
+	return s.selectIn(ctx, traces)
+}
+
+// selectIn passes on the selected spans of traces whose fragments were read.
+func (s *selector) selectIn(ctx context.Context, traces map[trace.ID]*wholeTrace) error {
 	var all [][]byte
 	for _, w := range traces {
 		otlp := w.fragments.Take()

@@ -2,6 +2,7 @@ package rollup
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -9,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/pushdown"
 	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/querier/exec"
+	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
@@ -253,6 +255,14 @@ func (q *query) Finish(v view.View, c *counts, _ exec.Seen) *exec.Partial[*count
 
 // GiveUp implements exec.Partials. Counting parts together would need no less memory.
 func (q *query) GiveUp() bool { return false }
+
+// addMerged is exec.Job.AddMerged.
+func (q *query) addMerged(ctx context.Context, c *counts, weight uint32) error {
+	if !q.estimates {
+		weight = 1
+	}
+	return q.addTimes(ctx, q.fromFine(inputs{starts: snapshot.Extent{To: math.MaxUint64}}, c.spans.Pack(), false), weight)
+}
 
 // adding returns a partial aggregate that adds itself to the query's total, as corrections do.
 func (q *query) adding(v view.View, p partial) *exec.Partial[*counts] {

@@ -81,7 +81,8 @@ func storeDay(ctx context.Context, s *view.Set, d *view.Day, notes corrections.S
 
 var errNoTime = errors.New("the run is nearly over")
 
-// summarize returns the summary of a day. One that would be too large does without operations, or else is empty.
+// summarize returns the summary of a day. One that would be too large does without operations, or else is empty. So is
+// that of a day with differing copies.
 func summarize(ctx context.Context, s *view.Set, d *view.Day) ([]byte, error) {
 	if s.NearlyOver(ctx) {
 		return nil, errNoTime
@@ -92,6 +93,9 @@ func summarize(ctx context.Context, s *view.Set, d *view.Day) ([]byte, error) {
 	}
 	all := rollups.Finest.By
 	for _, by := range []rollups.Fields{all, all &^ days.Details} {
+		if d.HasMergedSpans() {
+			break
+		}
 		summary, err := (&daySum{set: s, day: d, by: by}).encode(ctx)
 		if err != nil || summary != nil && len(summary) <= corrections.MaxDayBytes {
 			return summary, err

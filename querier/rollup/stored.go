@@ -32,7 +32,7 @@ type correction struct {
 }
 
 func (q *query) correctionOf(kind corrections.Kind, p *snapshot.Part, digest uint64, starts snapshot.Extent) correction {
-	return correction{kind, p, digest + rulesDigest(q.set.Derived), starts, q.set.ViewOf(p).Shard()}
+	return correction{kind, p, digest + rulesDigest(q.set.Derived) + corrections.CopiesRule, starts, q.set.ViewOf(p).Shard()}
 }
 
 // rulesDigest is added to the digest of every correction, which depends on all rules except those for operations.

@@ -25,6 +25,8 @@ type columnFinder struct {
 	floor   *durationFloor // nil if traces of any duration matter
 	briefs  *briefs        // may be nil
 	width   int            // batches of a source that are read at a time
+	// mayLoseMatch means that a span which matches may be a copy for which another counts.
+	mayLoseMatch bool
 
 	mu      sync.Mutex
 	matched map[int32][]matches // by source, in case it is asked again
@@ -221,7 +223,7 @@ func newestOf(ctx context.Context, found []matches, source int32, n int) ([]spli
 // verify implements finder.
 func (f *columnFinder) verify(ctx context.Context, list []split.Trace) ([]split.Trace, error) {
 	// An unsure trace is evaluated even if no other fragment was found, because it has not been yet.
-	sure := func(t split.Trace) bool { return f.program.PerSpan() || !t.IsSplit() && !t.Unsure }
+	sure := func(t split.Trace) bool { return f.program.PerSpan() && !f.mayLoseMatch || !t.IsSplit() && !t.Unsure }
 	unsure := slices.DeleteFunc(slices.Clone(list), sure)
 	if len(unsure) == 0 {
 		return list, nil

@@ -2,12 +2,14 @@ package search
 
 import (
 	"context"
+	"slices"
 
 	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/valuefilter"
 )
 
@@ -23,9 +25,10 @@ func ByConditions(ctx context.Context, set *view.Set, query *storage.Query, limi
 	if err := set.Divide(within, plan.SearchCost.WithAttributes(len(query.Tags))); err != nil {
 		return nil, err
 	}
-	s := &search{set: set, finder: conditionFinder{query}, filter: set.NewValueFilter(valuefilter.Search(query)), newest: &newestTraces{limit: limit}}
+	s := &search{set: set, finder: conditionFinder{query, set}, varying: query.VaryingFields(), filter: set.NewValueFilter(valuefilter.Search(query)), newest: &newestTraces{limit: limit}}
 	if AlwaysOnColumns || !set.CanSearch(query) {
-		s.finder = newColumnFinder(set, engine.NewSearch(query))
+		columns := newColumnFinder(set, engine.NewSearch(query))
+		s.finder, columns.mayLoseMatch = columns, s.varying > 0
 	}
 	found, err := s.run(ctx, within)
 	if err != nil {
@@ -39,8 +42,11 @@ func ByConditions(ctx context.Context, set *view.Set, query *storage.Query, limi
 }
 
 // conditionFinder has each source evaluate conditions on single spans. A trace matches if one of
-// its fragments does, so nothing needs to be verified.
-type conditionFinder struct{ *storage.Query }
+// its fragments does, unless they have differing copies of a span.
+type conditionFinder struct {
+	*storage.Query
+	set *view.Set
+}
 
 func (conditionFinder) prepare(context.Context, []int32) error { return nil }
 
@@ -55,6 +61,31 @@ func (f conditionFinder) find(ctx context.Context, v view.View, limit int) ([]sp
 	return out, err
 }
 
-func (conditionFinder) verify(_ context.Context, list []split.Trace) ([]split.Trace, error) {
-	return list, nil
+func (f conditionFinder) verify(ctx context.Context, list []split.Trace) ([]split.Trace, error) {
+	if f.VaryingFields() == 0 {
+		return list, nil
+	}
+	joined := slices.DeleteFunc(slices.Clone(list), func(t split.Trace) bool { return !t.IsSplit() })
+	merged := map[trace.ID]bool{} // whether each trace that was assembled matches
+	err := f.set.Join(ctx, joined, view.Joining{
+		Whole: func(context.Context, storage.Batch) error { return nil },
+		Assembled: func(ctx context.Context, src storage.Source) error {
+			all, err := src.Search(ctx, new(storage.Query))
+			if err != nil {
+				return err
+			}
+			for _, m := range all {
+				merged[m.ID] = false
+			}
+			matches, err := src.Search(ctx, f.Query)
+			for _, m := range matches {
+				merged[m.ID] = true
+			}
+			return err
+		},
+	})
+	return slices.DeleteFunc(list, func(t split.Trace) bool {
+		matches, isMerged := merged[t.ID]
+		return !matches && (isMerged || t.Unsure)
+	}), err
 }

@@ -41,6 +41,8 @@ type search struct {
 
 	only    *traceql.TraceFilter // may be nil
 	columns *columnFinder        // the finder; nil unless the query is in TraceQL
+	varying int                  // see varyingFields
+	inRange []int32              // the sources that may have matches, with those of other shards
 
 	asked     map[int32]*asked
 	verified  map[trace.ID]bool // traces that were judged on all of their fragments
@@ -77,6 +79,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 		return nil, err
 	}
 	set.PrefetchIndexes(ctx)
+	s.filter.KeepIfNeeded(s.blocksWithCopies)
 	s.asked, s.verified = map[int32]*asked{}, map[trace.ID]bool{}
 	var pending []split.Trace // matches that are not verified yet
 	tried, total := int64(0), set.SpansInBlocks(unread)
@@ -148,7 +151,8 @@ func (s *search) sources(ctx context.Context, within storage.TimeRange) (list []
 	} else {
 		list, err = s.set.ToSearch(ctx, within)
 	}
-	return s.set.Owned(s.set.Sample(list, only.MaxSpans)), err
+	s.inRange = s.set.Sample(list, only.MaxSpans)
+	return s.set.Owned(s.inRange), err
 }
 
 func (s *search) sourcesRead() (n int) {
@@ -242,11 +246,16 @@ func (s *search) readMatches(ctx context.Context, sources []int32) ([]split.Trac
 	if err != nil {
 		return nil, err
 	}
+	withCopies, err := s.withCopies(ctx, sources)
+	if err != nil {
+		return nil, err
+	}
 	for k, list := range found {
 		a := s.asked[sources[k]]
 		if a.more = len(list) >= a.limit; a.more {
 			a.oldest = oldest(list)
 		}
+		found[k] = append(list, withCopies[k]...)
 	}
 	if s.thinOut != nil {
 		err = s.thinOut(ctx, sources, found)

@@ -29,7 +29,8 @@ type traceSearch struct {
 // otherwise. program is the compiled pipeline of the request.
 func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, program *engine.Program) (*traceql.SearchAnswer, error) {
 	columns := newColumnFinder(set, program)
-	columns.only = req.Only
+	varying := varyingFields(req.Query.Pipeline)
+	columns.only, columns.mayLoseMatch = req.Only, varying > 0
 	briefs, err := newBriefs(set, req)
 	if err != nil {
 		return nil, err
@@ -38,7 +39,7 @@ func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, pro
 	if plan.Build(plan.Needs{}, nil, set.Rules).SkipShortTraces {
 		columns.floor = &durationFloor{set: set, least: program.MinTraceDuration()}
 	}
-	s := &traceSearch{search{set: set, finder: columns, only: req.Only, columns: columns, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, program}
+	s := &traceSearch{search{set: set, finder: columns, only: req.Only, columns: columns, varying: varying, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, program}
 	out, find := &traceql.SearchAnswer{}, s.findNewest
 	if req.Query.Pipeline.Order() != nil {
 		find = s.findInOrder

@@ -33,7 +33,8 @@ type ValueFilter struct {
 	wanted  *valuefilter.Wanted
 	checked map[int32]bool
 	skipped []int32
-	ahead   int // how many sources Skip checks at least
+	ahead   int                                                        // how many sources Skip checks at least
+	needed  func(ctx context.Context, blocks []int32) ([]int32, error) // may be nil
 }
 
 // NewValueFilter returns a ValueFilter for the wanted values, or nil if it could skip nothing.
@@ -42,6 +43,14 @@ func (s *Snapshot) NewValueFilter(w *valuefilter.Wanted) *ValueFilter {
 		return nil
 	}
 	return &ValueFilter{s: s, wanted: w, checked: map[int32]bool{}}
+}
+
+// KeepIfNeeded has Skip keep those blocks that needed returns, if several values are wanted. The copies of a span may
+// have these in different blocks.
+func (f *ValueFilter) KeepIfNeeded(needed func(ctx context.Context, blocks []int32) ([]int32, error)) {
+	if f != nil && len(f.wanted.Hashes()) > 1 {
+		f.needed = needed
+	}
 }
 
 // FilterStep is what explain calls the lookup in a block's value filter.
@@ -68,6 +77,9 @@ func (f *ValueFilter) Skip(ctx context.Context, unread []int32, n int) ([]int32,
 		lacks[k], err = f.check(ctx, src.(*block.Part))
 		return err
 	})
+	if err == nil && f.needed != nil {
+		err = f.keepNeeded(ctx, blocks, lacks)
+	}
 	skip := map[int32]bool{}
 	for k, i := range blocks {
 		if skip[i] = lacks[k] || f.s.Sources[i].Failed; lacks[k] {
@@ -75,6 +87,21 @@ func (f *ValueFilter) Skip(ctx context.Context, unread []int32, n int) ([]int32,
 		}
 	}
 	return slices.DeleteFunc(unread, func(i int32) bool { return skip[i] }), err
+}
+
+// keepNeeded clears lacks for the blocks that are needed nevertheless.
+func (f *ValueFilter) keepNeeded(ctx context.Context, blocks []int32, lacks []bool) error {
+	var lacking []int32
+	for k, i := range blocks {
+		if lacks[k] {
+			lacking = append(lacking, i)
+		}
+	}
+	needed, err := f.needed(ctx, lacking)
+	for _, i := range needed {
+		lacks[slices.Index(blocks, i)] = false
+	}
+	return err
 }
 
 // check reports whether a block lacks the wanted values.

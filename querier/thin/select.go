@@ -238,7 +238,7 @@ func (s *selector) countRemoved(ctx context.Context, out *retention.Selection) e
 			}
 		}
 	}
-	s.set.Begin(view.Spans, sources)
+	s.set.Begin(view.StoredSpans, sources)
 	err := s.set.Prepare(ctx, sources)
 	for k := 0; k < len(parts) && err == nil; k++ {
 		err = s.set.ReadOne(ctx, parts[k].source, func(ctx context.Context, _ storage.Source) error { return s.countPart(ctx, parts[k], out.Removed) })

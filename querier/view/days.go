@@ -126,6 +126,9 @@ func (d *Day) setName() {
 	if d.Subject == rollups.Edges {
 		d.Name.Kind = corrections.DayEdges
 	}
+	if d.Subject == rollups.Operations {
+		d.Name.Digest += corrections.CopiesRule
+	}
 	for _, i := range d.inputs {
 		d.Name.Digest += s.PartDigest(s.PartsOf(i)[0])
 	}
@@ -146,6 +149,12 @@ func (d *Day) Begin(ctx context.Context) error {
 	}
 	d.set.Begin(unit, d.inputs)
 	return d.set.Prepare(ctx, d.Blocks)
+}
+
+// HasMergedSpans reports whether a block of the day has a differing copy of a span in another source that the pass has
+// compared it with. No summary can then stand for the blocks.
+func (d *Day) HasMergedSpans() bool {
+	return slices.ContainsFunc(d.Blocks, func(i int32) bool { return len(d.set.duplicates.Differing()[i]) > 0 })
 }
 
 // DayQuery is what a query needs of rollups.

@@ -8,7 +8,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
 )
 
 // DayStep is what explain calls adding the summary of a day.
@@ -20,13 +22,16 @@ const daysAtOnce = 4
 // ReadDays calls add for the days of a list that this shard counts in the pass, several at a time. If add returns
 // false it must have added nothing. ReadDays returns the sources of the pass that were counted.
 func (s *Set) ReadDays(ctx context.Context, list []*Day, add func(context.Context, *Day) (ok bool, err error)) (counted []int32, err error) {
+	if err := s.compareAround(ctx, list); err != nil {
+		return nil, err
+	}
 	reading, cancel := memory.WithHalfTheTime(ctx)
 	defer cancel()
 	g, reading := errgroup.WithContext(reading)
 	g.SetLimit(min(daysAtOnce, s.Concurrency))
 	added := make([]bool, len(list))
 	for k, d := range slices.Backward(list) {
-		if d.hasFailed() || !s.Owns(d.inRange[0]) {
+		if d.hasFailed() || d.HasMergedSpans() || !s.Owns(d.inRange[0]) {
 			continue
 		}
 		g.Go(func() error {
@@ -54,4 +59,27 @@ func (s *Set) ReadDays(ctx context.Context, list []*Day, add func(context.Contex
 		}
 	}
 	return counted, s.CheckReadLimit(0, 0)
+}
+
+// compareAround finds the copies that the other sources of the pass have of the spans of some days.
+func (s *Set) compareAround(ctx context.Context, list []*Day) error {
+	if s.unit != Spans {
+		return nil
+	}
+	inDays := storage.NewBitmap(len(s.Sources))
+	for _, d := range list {
+		for _, i := range d.Blocks {
+			inDays.Set(int(i))
+		}
+	}
+	around := slices.DeleteFunc(s.Working(s.InPass()), func(i int32) bool {
+		starts := snapshot.StartsOf(&s.Sources[i].Bounds)
+		return inDays.Has(int(i)) || s.InManifest(i) && !slices.ContainsFunc(list, func(d *Day) bool { return d.Starts.Overlaps(starts) })
+	})
+	for round := range slices.Chunk(around, s.Concurrency) {
+		if err := s.findCopies(ctx, round); err != nil {
+			return err
+		}
+	}
+	return nil
 }

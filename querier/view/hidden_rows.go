@@ -54,7 +54,7 @@ func (v View) hiddenRows(ctx context.Context, want rollups.View) (rollups.Packed
 // duplicates of spans in other blocks, and are the same for everybody.
 func (v View) duplicatesName() (part *snapshot.Part, n corrections.Name) {
 	s := v.set
-	if s.tombstones.mayHold(v.Source) || len(s.redactions.all) > 0 {
+	if s.tombstones.mayHold(v.Source) || len(s.redactions.all) > 0 || v.HasMergedSpans() {
 		return nil, n
 	}
 	rules := fnv.New64a()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"maps"
 	"runtime"
 	"slices"
 	"sync"
@@ -39,6 +40,9 @@ type Joining struct {
 	Whole func(ctx context.Context, b storage.Batch) error
 	// Fragments, if not nil, is called with the fragments before they are joined, concurrently.
 	Fragments TraceReader
+	// Assembled, if not nil, takes the place of Whole for the traces that cannot be joined by column, which
+	// include all that have differing copies. The source is not redacted for the user.
+	Assembled func(ctx context.Context, src storage.Source) error
 	// Fields are read together with those that the join needs. Others are read on demand.
 	Fields []storage.Field
 }
@@ -81,15 +85,15 @@ func (s *Set) joinByColumn(ctx context.Context, list []split.Trace, how *Joining
 	var mu sync.Mutex // guards rest
 	for from, to := range eachGroup(list, max(joinAtLeast, (len(list)+cpus-1)/cpus)) {
 		g.Go(func() error {
-			done, err := joinWithin(step, fragments[from:to], how)
-			if err == nil || ctx.Err() != nil || errors.As(err, new(*traceql.RequestError)) || errors.As(err, new(*memory.FullError)) || errors.Is(err, metrics.ErrPartialTooLarge) {
+			left, err := joinWithin(step, list[from:to], fragments[from:to], how)
+			if len(left) == 0 || err != nil && ctx.Err() != nil || errors.As(err, new(*traceql.RequestError)) || errors.As(err, new(*memory.FullError)) || errors.Is(err, metrics.ErrPartialTooLarge) {
 				return err
 			}
-			// Either a column cannot be read, and reading whole traces will show of which source, or
-			// an ingester is too old to identify spans.
+			// Copies must be merged, an ingester is too old to identify spans, or a column cannot be read.
+			// Reading whole traces will then show of which source.
 			mu.Lock()
 			defer mu.Unlock()
-			rest = append(rest, list[from+done:to]...)
+			rest = append(rest, left...)
 			return nil
 		})
 	}
@@ -179,47 +183,78 @@ func eachGroup(list []split.Trace, most int) iter.Seq2[int, int] {
 	}
 }
 
-// assemble is the slow way to join traces: it reads their spans as OTLP.
+// assemble is the slow way to join traces: it reads their spans as OTLP. The traces must ascend by ID.
 func (s *Set) assemble(ctx context.Context, list []split.Trace, how *Joining) error {
 	ctx, done := memory.Step(ctx)
 	defer done()
-	var sources []int32
-	var ids [][]trace.ID      // by job
-	remote := map[int32]int{} // a remote source has one job for all traces
+	wanted := map[int32][]trace.ID{}
 	for k := range list {
 		for _, f := range list[k].Fragments() {
-			n, there := remote[f.Source]
-			if !there {
-				n, sources, ids = len(sources), append(sources, f.Source), append(ids, nil)
-				if s.View(f.Source).Remote() {
-					remote[f.Source] = n
-				}
-			}
-			ids[n] = append(ids[n], list[k].ID)
+			wanted[f.Source] = append(wanted[f.Source], list[k].ID)
 		}
 	}
-	held, fragments := memory.Of(ctx), make([][][]byte, len(sources))
-	err := s.Read(ctx, sources, func(ctx context.Context, n int, src storage.Source) error {
-		snapshot.ExpectOf(ctx, src, func(e storage.Estimator) int64 { return e.FragmentBytes(ctx) })
-		read, err := snapshot.ReadFragments(ctx, src, ids[n], held)
-		for i := 0; i < len(read) && err == nil; i++ {
-			read[i], err = s.redactions.strip(ctx, sources[n], read[i])
-		}
-		if err == nil {
-			fragments[n] = read
-		}
-		return err
-	})
+	fragments, err := s.readSpans(ctx, wanted)
 	if err != nil {
 		return err
 	}
-	set, err := columns.Assemble(slices.Concat(fragments...)...) // smaller than the fragments, which were charged
+	var all [][]byte
+	for k := range list {
+		all = append(all, fragments[list[k].ID]...)
+	}
+	set, err := columns.Assemble(all...) // smaller than the fragments, which were charged
 	if err != nil {
 		return err
+	}
+	if how.Assembled != nil {
+		return how.Assembled(ctx, set)
 	}
 	batches, err := set.Batches(ctx)
 	for n := 0; n < len(batches) && err == nil; n++ {
 		err = how.Whole(ctx, s.forUser(batches[n]))
 	}
 	return err
+}
+
+// readSpans returns the fragments that sources have of some traces, as OTLP without redacted attributes. The IDs of
+// each source must ascend. The fragments are charged to ctx.
+func (s *Set) readSpans(ctx context.Context, wanted map[int32][]trace.ID) (map[trace.ID][][]byte, error) {
+	var sources []int32
+	var tasks []int // by job; see fragmentsOf. A remote source has one job for all traces.
+	for _, i := range slices.Sorted(maps.Keys(wanted)) {
+		for k := 0; k < len(wanted[i]) && (k == 0 || !s.View(i).Remote()); k++ {
+			sources, tasks = append(sources, i), append(tasks, k)
+		}
+	}
+	held, byJob := memory.Of(ctx), make([]map[int][]byte, len(sources))
+	err := s.Read(ctx, sources, func(ctx context.Context, n int, src storage.Source) (err error) {
+		snapshot.ExpectOf(ctx, src, func(e storage.Estimator) int64 { return e.FragmentBytes(ctx) })
+		ids, read := wanted[sources[n]], map[int][]byte{}
+		if s.View(sources[n]).Remote() {
+			var all [][]byte
+			all, err = snapshot.ReadFragments(ctx, src, ids, held)
+			maps.Insert(read, slices.All(all))
+		} else {
+			err = fragmentsOf(ctx, src, ids, tasks[n], func(k int, spans []byte) error {
+				read[k] = spans
+				return held.Charge(int64(cap(spans)))
+			})
+		}
+		for k := range read {
+			if err == nil {
+				read[k], err = s.redactions.strip(ctx, sources[n], read[k])
+			}
+		}
+		if err == nil {
+			byJob[n] = read
+		}
+		return err
+	})
+	fragments := map[trace.ID][][]byte{}
+	for n, read := range byJob {
+		for k, spans := range read {
+			id := wanted[sources[n]][k]
+			fragments[id] = append(fragments[id], spans)
+		}
+	}
+	return fragments, err
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"iter"
+	"slices"
 
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/join"
@@ -72,23 +73,27 @@ func (s *Set) joinChunks(ctx context.Context, list []split.Trace) iter.Seq[[]spl
 }
 
 // joinWithin joins traces and calls how.Whole. If they do not fit into memory together, it halves
-// them. It returns how many traces, from the first on, are done.
-func joinWithin(ctx context.Context, fragments [][]join.Fragment, how *Joining) (n int, err error) {
+// them. It returns the traces that are not done: those that may have differing copies, and after an
+// error also others.
+func joinWithin(ctx context.Context, list []split.Trace, fragments [][]join.Fragment, how *Joining) (rest []split.Trace, err error) {
 	step, done := memory.Step(ctx)
-	b, err := join.Traces(step, fragments)
+	b, withCopies, err := join.Traces(step, fragments)
 	if err == nil && b.Rows() > 0 {
 		err = how.Whole(step, b)
 	}
 	if done(); err == nil {
-		return len(fragments), nil
+		for _, k := range withCopies {
+			rest = append(rest, list[k])
+		}
+		return rest, nil
 	}
-	if len(fragments) < 2 || !errors.As(err, new(*memory.FullError)) {
-		return 0, err
+	if len(list) < 2 || !errors.As(err, new(*memory.FullError)) {
+		return slices.Clip(list), err
 	}
-	half := len(fragments) / 2
-	if n, err = joinWithin(ctx, fragments[:half], how); err != nil {
-		return n, err
+	half := len(list) / 2
+	if rest, err = joinWithin(ctx, list[:half], fragments[:half], how); err != nil {
+		return append(rest, list[half:]...), err
 	}
-	n, err = joinWithin(ctx, fragments[half:], how)
-	return half + n, err
+	more, err := joinWithin(ctx, list[half:], fragments[half:], how)
+	return append(rest, more...), err
 }

@@ -4,8 +4,9 @@
 // A row does not count if
 //
 //   - its trace belongs to another shard of the query,
-//   - a tombstone has deleted its trace, or
-//   - it is a duplicate of a span that an earlier source counts.
+//   - a tombstone has deleted its trace,
+//   - it is a duplicate of a span that an earlier source counts, or
+//   - another source has a differing copy of it, so that the merged span counts (copies.go).
 //
 // For a namespace-restricted user, the spans of other namespaces count but are redacted. For all users, a
 // tombstone may redact an attribute.
@@ -39,11 +40,15 @@ type Unit uint8
 const (
 	// Fragments means that it does not matter if the query sees a span more than once.
 	Fragments Unit = iota
-	// Spans means that the query evaluates single spans, and must see each exactly once.
+	// Spans means that the query evaluates single spans, and must see each exactly once. It must add
+	// those of EachMerged.
 	Spans
 	// Traces means that the query evaluates whole traces. Split traces are left out where they
 	// lie, and the query has them joined.
 	Traces
+	// StoredSpans is Spans for a caller that can use only stored rows. Of differing copies, the one that
+	// ends last counts as it is.
+	StoredSpans
 )
 
 // Set is the views of all sources of a query. One goroutine owns it. The methods of View are safe
@@ -72,6 +77,7 @@ type Set struct {
 // prepared is what Prepare has decided for a source.
 type prepared struct {
 	duplicates []dedup.Found // for Spans
+	merged     bool          // some of them are differing copies
 	traces     cache.Digest  // for Traces: which of its traces are split or hidden
 }
 
@@ -117,7 +123,7 @@ func (s *Set) Prepare(ctx context.Context, sources []int32) error {
 		return err
 	}
 	switch s.unit {
-	case Spans:
+	case Spans, StoredSpans:
 		return s.prepareSpans(ctx, sources)
 	case Traces:
 		return s.prepareTraces(ctx, sources)
@@ -126,7 +132,7 @@ func (s *Set) Prepare(ctx context.Context, sources []int32) error {
 }
 
 func (s *Set) prepareSpans(ctx context.Context, sources []int32) error {
-	if err := s.duplicates.Find(ctx, sources); err != nil {
+	if err := s.findCopies(ctx, sources); err != nil {
 		return err
 	}
 	// An original may be counted before its source fails, and a later round would then count the duplicate too.
@@ -138,7 +144,8 @@ func (s *Set) prepareSpans(ctx context.Context, sources []int32) error {
 		}
 	}
 	for _, i := range s.Working(sources) {
-		s.prepared[i] = prepared{duplicates: s.toHide(s.duplicates.All()[i])}
+		differing := s.differingRows(i)
+		s.prepared[i] = prepared{duplicates: append(s.toHide(s.duplicates.All()[i]), differing...), merged: len(differing) > 0}
 	}
 	return nil
 }

@@ -196,7 +196,7 @@ func rootsIn(ctx context.Context, src storage.Source, ordinals []uint32) ([]comp
 	return out, err
 }
 
-// CountedElsewhere returns, for each batch of a part's view, the rows that an earlier part counts,
+// CountedElsewhere returns, for each batch of a part's view, the rows that another part counts,
 // or nil. It looks only at the given traces. It is for a pass over Fragments that must see a few
 // spans only once. It needs AllParts.
 func (s *Set) CountedElsewhere(ctx context.Context, p *snapshot.Part, traces []trace.ID) (rows []storage.Bitmap, err error) {

@@ -16,25 +16,27 @@ import (
 
 const now = 1_700_000_000_000_000_000
 
-// TestBatches queries an open Set repeatedly while it grows, and again after it is sealed.
+// TestBatches queries an open Set repeatedly while it grows, and again after it is sealed. Half of the Sets
+// get differing copies of spans, also just before they are sealed.
 func TestBatches(t *testing.T) {
 	seed := testseed.New(t)
 	for i := range 4 {
 		rng := rand.New(rand.NewPCG(seed, uint64(i)))
-		g := tracetest.New(rng, tracetest.Config{Traces: 1 + rng.IntN(60), Now: now})
+		g := tracetest.New(rng, tracetest.Config{Traces: 1 + rng.IntN(60), Now: now, Copies: i%2 == 1})
 		s := columns.New("live", columns.DefaultOptions())
 		var sent [][]byte
-		for range 5 {
+		for step := range 6 {
 			for range rng.IntN(12) {
 				sent = append(sent, g.Request())
 				if _, err := s.Append(sent[len(sent)-1], now); err != nil {
 					t.Fatal(err)
 				}
 			}
+			if step == 5 {
+				s.Seal()
+			}
 			check(t, s, sent)
 		}
-		s.Seal()
-		check(t, s, sent)
 	}
 }
 
@@ -52,7 +54,7 @@ func check(t *testing.T, s *columns.Set, sent [][]byte) {
 func TestAssemble(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
-	g := tracetest.New(rng, tracetest.Config{Traces: 20, Now: now})
+	g := tracetest.New(rng, tracetest.Config{Traces: 20, Now: now, Copies: true})
 	var sent [][]byte
 	for range 20 {
 		sent = append(sent, g.Request())
@@ -77,7 +79,7 @@ func TestAssemble(t *testing.T) {
 func TestBatchesWhileAppending(t *testing.T) {
 	ctx := context.Background()
 	rng := rand.New(rand.NewPCG(1, 2))
-	g := tracetest.New(rng, tracetest.Config{Traces: 50, Now: now})
+	g := tracetest.New(rng, tracetest.Config{Traces: 50, Now: now, Copies: true})
 	s := columns.New("live", columns.DefaultOptions())
 	var wg sync.WaitGroup
 	done := make(chan struct{})

@@ -198,7 +198,7 @@ func (b *batch) slotsOf(row int) []uint32 { return b.s.slotsAt(b.r.shapes[row], 
 // valueAt returns the value that a row has at place p.
 func (b *batch) valueAt(row int, p place) storage.Value {
 	a := b.s.attrs[p.attr]
-	bits, val := a.value(b.slotsOf(row), int(p.slot-1))
+	bits, val := a.Value(b.slotsOf(row), int(p.slot-1))
 	return ValueOf(a.Type, bits, val)
 }
 

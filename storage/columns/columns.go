@@ -109,6 +109,11 @@ type Set struct {
 	shapes       []*Shape
 	shapeIDs     internTable // keyed by attribute numbers; see shapeKey
 
+	// See copies.go.
+	replaced   rowBits       // the copies for which another row counts; nil if there is none
+	mergedRows uint32        // the rows that were not received, but made of copies
+	settled    atomic.Uint32 // the rows before this one have no copies among them that are still to be merged
+
 	bounds   [2]timeBounds // normal, out of window; over rows
 	bytes    int64
 	dec      decoder
@@ -180,7 +185,7 @@ func (s *Set) bytesLocked() int64 {
 	return n
 }
 
-// Seal ends appending. A sealed Set never changes.
+// Seal ends appending. A sealed Set changes only by merging copies, and not at all once it has an Order.
 func (s *Set) Seal() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -31,6 +31,10 @@ func (s *Set) Append(otlp []byte, receivedUnixNano uint64) (AppendResult, error)
 	if s.sealed {
 		panic("columns: Append to a sealed Set")
 	}
+	return s.appendLocked(otlp, receivedUnixNano)
+}
+
+func (s *Set) appendLocked(otlp []byte, receivedUnixNano uint64) (AppendResult, error) {
 	d := &s.dec
 	defer s.finishLookups() // also after an error or a panic, because earlier rows are kept
 	d.result = AppendResult{}

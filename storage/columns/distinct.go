@@ -15,14 +15,23 @@ import (
 // identity is the canonical identity of a row. It costs ten times as much as all other work on a span, so it is
 // computed only where cheaper comparisons cannot decide.
 func (s *Set) identity(r uint32) [32]byte {
-	row := s.Row(r)
-	id, err := trace.Identity(s.Resource(row.Resource), s.Scope(row.Scope), s.appendSpanBytes(nil, row))
-	if err != nil {
-		// Append validated these bytes, so an unreadable row is a bug. Continuing could treat two such
-		// rows as duplicates.
-		panic(fmt.Sprintf("columns: identity of row %d: %v", r, err))
-	}
+	e := s.encoded(r)
+	id, err := trace.Identity(e.Resource, e.Scope, e.Span)
+	mustBeReadable(r, err)
 	return id
+}
+
+func (s *Set) encoded(r uint32) trace.Encoded {
+	row := s.Row(r)
+	return trace.Encoded{Resource: s.Resource(row.Resource), Scope: s.Scope(row.Scope), Span: s.appendSpanBytes(nil, row)}
+}
+
+// mustBeReadable panics if err is not nil. Append has validated the bytes of all rows, so an unreadable one is a bug.
+// Continuing could treat two such rows as duplicates.
+func mustBeReadable(row uint32, err error) {
+	if err != nil {
+		panic(fmt.Sprintf("columns: row %d: %v", row, err))
+	}
 }
 
 // alike reports whether two rows arrived with the same contents in the same order.
@@ -34,8 +43,8 @@ func (s *Set) alike(a, b *Row) bool {
 	}
 	slotsA, slotsB := s.SlotsOf(a), s.SlotsOf(b)
 	for _, at := range s.shapes[a.Shape].Attrs {
-		bitsA, valA := s.attrs[at.Attr].value(slotsA, at.Slot)
-		bitsB, valB := s.attrs[at.Attr].value(slotsB, at.Slot)
+		bitsA, valA := s.attrs[at.Attr].Value(slotsA, at.Slot)
+		bitsB, valB := s.attrs[at.Attr].Value(slotsB, at.Slot)
 		if bitsA != bitsB || !bytes.Equal(valA, valB) { // equal values need not have equal codes
 			return false
 		}
@@ -43,25 +52,21 @@ func (s *Set) alike(a, b *Row) bool {
 	return true
 }
 
-// distinctRows appends the rows of trace t in arrival order, keeping only the first of any duplicates. The
-// caller must hold the lock, unless the Set is sealed. If the context is canceled, duplicates may remain.
-func (s *Set) distinctRows(ctx context.Context, t uint32, dst []uint32) []uint32 {
-	base := len(dst)
-	for r := s.traces.at(t).Last; r != 0; r = s.Row(r - 1).Prev {
-		dst = append(dst, r-1)
+// distinctRows sets w.rows to the rows of a trace in arrival order, keeping only the first of any duplicates. last is
+// 1 + its newest row. If the context is canceled, duplicates may remain.
+func (w *orderer) distinctRows(ctx context.Context, last uint32) (hasCopies bool) {
+	w.follow(last)
+	if !w.s.shareIDs(ctx, w.rows) {
+		return false
 	}
-	rows := dst[base:]
-	slices.Reverse(rows)
-	if !s.shareIDs(ctx, rows) {
-		return dst
-	}
-	w := orderer{s: s, rows: rows}
 	w.fill()
-	kept := w.tree.Distinct(&w)
+	kept := w.tree.Distinct(w)
+	hasCopies = w.hasCopies()
 	for k, i := range kept {
-		rows[k] = rows[i]
+		w.rows[k] = w.rows[i]
 	}
-	return dst[:base+len(kept)]
+	w.rows = w.rows[:len(kept)]
+	return hasCopies
 }
 
 // shareIDs reports whether two of rows have the same span ID.

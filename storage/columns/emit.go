@@ -206,7 +206,7 @@ func (s *Set) emit(e *Emitter, row *Row) {
 	slots := s.SlotsOf(row)
 	for _, a := range s.shapes[row.Shape].Attrs {
 		col := s.attrs[a.Attr]
-		bits, val := col.value(slots, a.Slot)
+		bits, val := col.Value(slots, a.Slot)
 		e.Attr(col.Key, col.Type, bits, val)
 	}
 	e.Raw(rest)
@@ -214,9 +214,9 @@ func (s *Set) emit(e *Emitter, row *Row) {
 	e.Raw(links)
 }
 
-// value reads one value from the slots of a row: bits for Bool, Int and
+// Value reads one value from the slots of a row: bits for Bool, Int and
 // Double, val for String, Bytes and Any.
-func (a *Attr) value(slots []uint32, at int) (bits uint64, val []byte) {
+func (a *Attr) Value(slots []uint32, at int) (bits uint64, val []byte) {
 	switch a.Type {
 	case String, Bytes, Any:
 		return 0, a.Dict.Value(slots[at])
@@ -241,9 +241,10 @@ func (s *Set) appendTrace(ctx context.Context, e *Emitter, dst []byte, t uint32)
 	e.Reset(dst)
 	held := memory.NewMeter(ctx)
 	defer held.Release()
-	rows := s.distinctRows(ctx, t, nil)
+	w := orderer{s: s}
+	w.distinctRows(ctx, s.traces.at(t).Last) // whoever assembles the trace merges the copies that remain
 	check := storage.NewCancelCheck(ctx)
-	for _, r := range rows {
+	for _, r := range w.rows {
 		if err := check.Step(1); err != nil {
 			return dst, err
 		}

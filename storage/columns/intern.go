@@ -3,6 +3,7 @@ package columns
 import (
 	"bytes"
 	"hash/maphash"
+	"math/bits"
 
 	"github.com/clewtrace/clew/internal/prefetch"
 )
@@ -61,6 +62,15 @@ func (t *internTable) internHashed(b []byte, hash uint32) uint32 {
 		t.slots = doubled(t.slots)
 	}
 	return n
+}
+
+// reindex builds the slots of a table that has dropped them.
+func (t *internTable) reindex() {
+	t.slots = make([]uint64, 16<<bits.Len(uint(len(t.values)/8)))
+	for n := range uint32(len(t.values)) {
+		hash := t.hash(t.value(n))
+		*t.place(t.value(n), hash) = uint64(hash)<<32 | uint64(n+1)
+	}
 }
 
 // put gives b the next number.

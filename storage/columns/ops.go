@@ -73,6 +73,13 @@ func (s *Set) op(res, name uint32, kind int32) uint32 {
 	}
 	op := uint32(len(s.ops))
 	s.ops = appendDoubling(s.ops, storedOp{res, name, kind})
+	s.indexOp(op)
+	return op
+}
+
+// indexOp lets findOp find an operation.
+func (s *Set) indexOp(op uint32) {
+	res, name, kind := s.ops[op].resource, s.ops[op].name, s.ops[op].Kind
 	for int(name) >= len(s.firstOps) {
 		s.firstOps = appendDoubling(s.firstOps, 0)
 	}
@@ -81,7 +88,6 @@ func (s *Set) op(res, name uint32, kind int32) uint32 {
 	} else {
 		s.opIndex[opKey{s.serviceNums[res], name, kind}] = op
 	}
-	return op
 }
 
 func (s *Set) opBytes() int64 {

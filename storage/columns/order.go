@@ -13,7 +13,7 @@ import (
 
 // Order is the order in which a block stores the spans of a sealed Set. Normal traces come first and
 // out-of-window traces last, each sorted by ID. The spans of a trace are in depth-first preorder, with
-// siblings sorted by (start, span ID). Duplicates are removed.
+// siblings sorted by (start, span ID). The copies of a span are merged.
 type Order struct {
 	// Rows holds row numbers of the Set. A position is an index in Rows.
 	Rows []uint32
@@ -41,6 +41,8 @@ type orderer struct {
 	rows     []uint32 // of the trace, in the order of arrival
 	tree     preorder.Tree
 	arrivals chains // may be empty
+	// metCopies is set once a trace had copies that are still to be merged.
+	metCopies bool
 }
 
 // chains is a dense copy of Row.Prev for the rows starting at from. Following the links in the rows
@@ -63,8 +65,7 @@ func (s *Set) chainsFrom(from uint32) chains {
 const orderPrefetchDistance = 32
 
 // Order computes the block order of a sealed Set and caches it for later calls. It takes about 0.2 µs per
-// span, and less for traces that a query has already ordered. Queries can run concurrently, because a
-// sealed Set is immutable.
+// span, and less for traces that a query has already ordered. Queries can run concurrently.
 func (s *Set) Order() *Order {
 	s.mu.RLock()
 	sealed := s.sealed
@@ -74,9 +75,18 @@ func (s *Set) Order() *Order {
 	}
 	s.orderMu.Lock()
 	defer s.orderMu.Unlock()
-	if s.ordering != nil {
-		return s.ordering
+	for s.ordering == nil {
+		if s.ordering = s.order(); s.ordering == nil {
+			_ = s.readSettled(context.Background(), func() {}) // cannot fail, because the context never ends
+		}
 	}
+	return s.ordering
+}
+
+// order returns nil if the Set has copies that are still to be merged.
+func (s *Set) order() *Order {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
 	o := &Order{
 		Rows:    prefetch.Pages(make([]uint32, s.nrows)),
 		Parent:  prefetch.Pages(make([]uint32, s.nrows)),
@@ -107,12 +117,15 @@ func (s *Set) Order() *Order {
 			}
 			n = w.add(o, at)
 		}
+		if w.metCopies {
+			return nil
+		}
 		o.Traces = append(o.Traces, OrderedTrace{Trace: t, First: at, Rows: n})
 		from, at = from+tr.Rows, at+n
 	}
-	o.Duplicates = int(s.nrows - at)
+	o.Duplicates = int(s.nrows - s.mergedRows - at)
 	o.Rows, o.Parent, o.Subtree = o.Rows[:at], o.Parent[:at], o.Subtree[:at]
-	s.ordering = o
+	s.markSettled(s.nrows)
 	return o
 }
 
@@ -199,11 +212,16 @@ func (s *Set) rowsByTrace(traces, dst []uint32) {
 // build fills the tree with the rows of one trace.
 func (w *orderer) build(ctx context.Context) error {
 	w.fill()
-	return w.tree.Build(ctx, w)
+	err := w.tree.Build(ctx, w)
+	w.metCopies = w.metCopies || w.hasCopies()
+	return err
 }
 
-// fill passes the rows to the tree.
+// fill passes the rows to the tree, after removing those that were replaced.
 func (w *orderer) fill() {
+	if w.s.replaced != nil {
+		w.rows = slices.DeleteFunc(w.rows, w.s.Replaced)
+	}
 	w.tree.Reset(len(w.rows))
 	for i, r := range w.rows {
 		row := w.s.Row(r)

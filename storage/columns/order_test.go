@@ -26,6 +26,7 @@ func TestOrderAgainstLinker(t *testing.T) {
 			appendRandomTrace(t, s, r)
 		}
 		s.Seal()
+		sent := s.Len()
 		o := s.Order()
 		at := uint32(0)
 		for k, ot := range o.Traces {
@@ -36,7 +37,9 @@ func TestOrderAgainstLinker(t *testing.T) {
 					t.Fatalf("trace %s stands behind %s", tr.ID, before.ID)
 				}
 			}
-			rows := s.distinctRows(t.Context(), ot.Trace, nil)
+			w := orderer{s: s}
+			w.distinctRows(t.Context(), s.TraceAt(ot.Trace).Last)
+			rows := w.rows
 			if want := slowDistinct(s, ot.Trace); !slices.Equal(rows, want) {
 				t.Fatalf("trace %s: distinct rows %v, want %v", tr.ID, rows, want)
 			}
@@ -79,8 +82,8 @@ func TestOrderAgainstLinker(t *testing.T) {
 				odd++
 			}
 		}
-		if int(at) != len(o.Rows) || len(o.Rows)+o.Duplicates != s.Len() {
-			t.Fatalf("%d rows and %d duplicates, want %d", len(o.Rows), o.Duplicates, s.Len())
+		if int(at) != len(o.Rows) || len(o.Rows)+o.Duplicates != sent {
+			t.Fatalf("%d rows and %d duplicates, want %d", len(o.Rows), o.Duplicates, sent)
 		}
 	}
 	if plain == 0 || odd == 0 {
@@ -88,11 +91,11 @@ func TestOrderAgainstLinker(t *testing.T) {
 	}
 }
 
-// slowDistinct returns the first row of a trace with each identity.
+// slowDistinct returns the first row of a trace with each identity, among those that count.
 func slowDistinct(s *Set, t uint32) (rows []uint32) {
 	seen := map[[32]byte]bool{}
 	for r := range s.nrows {
-		if s.Row(r).Trace == t && !seen[s.identity(r)] {
+		if s.Row(r).Trace == t && !s.Replaced(r) && !seen[s.identity(r)] {
 			seen[s.identity(r)], rows = true, append(rows, r)
 		}
 	}

@@ -98,7 +98,7 @@ func (m *runBuilder) runs(g segment) (out []*run) {
 		}
 		r.keep(g.old, from, to)
 	}
-	if g.old != nil && len(out) == 0 {
+	if g.old != nil && len(out) == 0 && m.s.replaced == nil { // otherwise the run may have lost spans
 		return []*run{m.finishGrown(r, g.old, m.ordered)}
 	}
 	return append(out, m.finish(r))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/bits"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -20,22 +21,18 @@ const searchSlice = 16 * rowChunk
 // goroutine.
 func (p *Part) Search(ctx context.Context, q *storage.Query) ([]storage.Match, error) {
 	s := p.s
-	s.mu.RLock()
-	c, possible := s.compile(q)
-	// Rows below c.rows refer only to dictionary entries that compile has seen.
-	c.rows, c.traces = s.nrows, s.traces.n
-	s.mu.RUnlock()
-	if !possible || c.rows == 0 {
-		return nil, nil
+	c, err := s.compileSettled(ctx, q)
+	if c == nil || c.rows == 0 {
+		return nil, err
 	}
-	slices := int((c.rows + searchSlice - 1) / searchSlice)
-	hits := make([]traceBits, min(slices, runtime.GOMAXPROCS(0)))
+	pieces := int((c.rows + searchSlice - 1) / searchSlice)
+	hits := make([]traceBits, min(pieces, runtime.GOMAXPROCS(0)))
 	var next atomic.Int64
 	scan := func(w int) {
 		hits[w] = make(traceBits, (c.traces+63)/64)
 		for ctx.Err() == nil {
 			i := uint32(next.Add(1)) - 1
-			if i >= uint32(slices) {
+			if i >= uint32(pieces) {
 				return
 			}
 			s.mu.RLock()
@@ -58,6 +55,25 @@ func (p *Part) Search(ctx context.Context, q *storage.Query) ([]storage.Match, e
 		}
 	}
 	return p.matches(hits[0]), nil
+}
+
+// compileSettled compiles a query for the rows that exist now. It returns nil if none can match.
+func (s *Set) compileSettled(ctx context.Context, q *storage.Query) (out *compiled, err error) {
+	compile := func() {
+		if c, possible := s.compile(q); possible {
+			// Rows below c.rows refer only to dictionary entries that compile has seen.
+			c.rows, c.traces, c.replaced = s.nrows, s.traces.n, slices.Clone(s.replaced)
+			out = c
+		}
+	}
+	if q.VaryingFields() > 0 {
+		err = s.readSettled(ctx, compile)
+		return out, err
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	compile()
+	return out, nil
 }
 
 // matches returns the traces in set that belong to this part.
@@ -99,6 +115,7 @@ func (b traceBits) set(t uint32)      { b[t>>6] |= 1 << (t & 63) }
 type compiled struct {
 	rows             uint32
 	traces           int
+	replaced         rowBits
 	ops              []bool // nil: any
 	startLo, startHi uint64 // both included
 	minDur, maxDur   int64
@@ -118,7 +135,7 @@ func (c *compiled) scan(s *Set, from, to uint32, hits traceBits) {
 			if d := row.Duration(); d < c.minDur || d > c.maxDur || hits.has(row.Trace) {
 				continue
 			}
-			if len(c.conds) == 0 || c.tags(s, row) {
+			if (len(c.conds) == 0 || c.tags(s, row)) && !c.replaced.has(r) {
 				hits.set(row.Trace)
 			}
 		}
@@ -237,7 +254,7 @@ func (t *tagCond) holds(s *Set, row *Row) bool {
 					if t.codes[e.Attr][slots[e.Slot]] {
 						return true
 					}
-				} else if bits, val := a.value(slots, e.Slot); t.m.Value(a.Type, bits, val) {
+				} else if bits, val := a.Value(slots, e.Slot); t.m.Value(a.Type, bits, val) {
 					return true
 				}
 			}

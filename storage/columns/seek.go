@@ -83,7 +83,7 @@ func (b *batch) AttributesWith(ctx context.Context, sought *storage.Sought) ([]s
 				continue
 			}
 			a := b.s.attrs[e.Attr]
-			if bits, val := a.value(slots, e.Slot); s.Fits(a.Type, bits, val) {
+			if bits, val := a.Value(slots, e.Slot); s.Fits(a.Type, bits, val) {
 				open[e.Attr] = false
 				s.Add(storage.OfSpan, a.Key)
 			}

@@ -21,10 +21,15 @@ type snapshot struct {
 func (s *Set) freeze() *Set {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if s.sealed {
+	return s.freezeLocked()
+}
+
+func (s *Set) freezeLocked() *Set {
+	if s.sealed && s.settled.Load() == s.nrows {
 		return s
 	}
 	f := &Set{name: s.name, mark: s.mark, sealed: true, nrows: s.nrows, rows: s.rows, services: s.services, serviceNums: s.serviceNums, ops: s.ops, shapes: s.shapes}
+	f.replaced = slices.Clone(s.replaced)
 	f.traces = traceTable{chunks: s.traces.chunks, n: s.traces.n}
 	f.blobs.chunks, f.slots.chunks = slices.Clone(s.blobs.chunks), slices.Clone(s.slots.chunks)
 	f.resources = internTable{values: s.resources.values, blobs: &f.blobs}
@@ -50,8 +55,22 @@ func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	old := s.latest()
-	now := &snapshot{Set: s.freeze()}
+	// Ordering shows at no cost whether there are copies. Only a Set that has some looks for them first.
+	frozen := s.freeze()
+	if frozen.replaced == nil {
+		if now, err := s.snapshotOf(ctx, frozen); now != nil || err != nil {
+			return now, err
+		}
+	}
+	if err := s.readSettled(ctx, func() { frozen = s.freezeLocked() }); err != nil {
+		return nil, err
+	}
+	return s.snapshotOf(ctx, frozen)
+}
+
+// snapshotOf orders a frozen Set. It returns nil if that has copies that are still to be merged.
+func (s *Set) snapshotOf(ctx context.Context, frozen *Set) (*snapshot, error) {
+	old, now := s.latest(), &snapshot{Set: frozen}
 	if old == nil {
 		old = &snapshot{Set: &Set{}}
 	} else if now.nrows == old.nrows {
@@ -61,14 +80,18 @@ func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	segments := segmentsOf(old.runs, grown)
 	made := make([][]*run, len(segments))
 	var next atomic.Int64
+	var hasCopies atomic.Bool
 	work := func() {
 		m := runBuilder{ctx: ctx, s: now.Set, grown: grown, w: orderer{arrivals: came}}
-		for ctx.Err() == nil {
+		for ctx.Err() == nil && !hasCopies.Load() {
 			i := int(next.Add(1)) - 1
 			if i >= len(segments) {
 				return
 			}
 			made[i] = m.runs(segments[i])
+			if m.w.metCopies {
+				hasCopies.Store(true)
+			}
 		}
 	}
 	var wg sync.WaitGroup
@@ -77,9 +100,10 @@ func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	}
 	work()
 	wg.Wait()
-	if err := ctx.Err(); err != nil {
+	if err := ctx.Err(); err != nil || hasCopies.Load() {
 		return nil, err
 	}
+	s.markSettled(now.nrows)
 	bytes := int64(0)
 	for _, runs := range made {
 		now.runs = append(now.runs, runs...)

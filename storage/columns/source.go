@@ -131,44 +131,59 @@ func (p *Part) Services(add func(service string)) {
 
 // Summaries implements storage.Source.
 func (p *Part) Summaries(ctx context.Context, ordinals []uint32) ([]storage.Summary, error) {
-	s := p.s
-	s.mu.RLock()
-	defer s.mu.RUnlock()
 	out := make([]storage.Summary, len(ordinals))
-	var w summarizer
-	for i, t := range ordinals {
-		if i%1024 == 0 && ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
-		out[i] = w.sum(s, t)
+	if err := p.s.summarize(ctx, ordinals, func(i int, sum storage.Summary, _ *summarizer) { out[i] = sum }); err != nil {
+		return nil, err
 	}
 	return out, nil
 }
 
 // Outlines implements storage.Outliner.
 func (p *Part) Outlines(ctx context.Context, ordinals []uint32, _ bool) ([]storage.Outline, error) {
-	s := p.s
-	s.mu.RLock()
-	defer s.mu.RUnlock()
 	out := make([]storage.Outline, len(ordinals))
-	var w summarizer
-	for i, t := range ordinals {
-		if i%1024 == 0 && ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
+	err := p.s.summarize(ctx, ordinals, func(i int, sum storage.Summary, w *summarizer) {
 		o := &out[i]
-		o.Summary = w.sum(s, t)
-		o.IDs, o.Parents = slices.Clone(w.ids), slices.Clone(w.lost)
+		o.Summary, o.IDs, o.Parents = sum, slices.Clone(w.ids), slices.Clone(w.lost)
 		if w.root != nil {
 			o.RootStart = w.root.Start
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
 	return out, nil
 }
 
+// summarize calls yield with the index and the summary of each of some traces, in any order.
+func (s *Set) summarize(ctx context.Context, ordinals []uint32, yield func(i int, sum storage.Summary, w *summarizer)) error {
+	var withCopies []int
+	w := summarizer{orderer: orderer{s: s}}
+	s.mu.RLock()
+	for i, t := range ordinals {
+		if i%1024 == 0 && ctx.Err() != nil {
+			break
+		}
+		if w.distinctRows(context.Background(), s.traces.at(t).Last) {
+			withCopies = append(withCopies, i)
+		} else {
+			yield(i, w.sum(s, t), &w)
+		}
+	}
+	s.mu.RUnlock()
+	for k := 0; k < len(withCopies) && ctx.Err() == nil; k++ {
+		i := withCopies[k]
+		s.mergeCopies(ordinals[i], func() {
+			w.services = nil // the Set may have got further services
+			w.distinctRows(context.Background(), s.traces.at(ordinals[i]).Last)
+			yield(i, w.sum(s, ordinals[i]), &w)
+		})
+	}
+	return ctx.Err()
+}
+
 // summarizer is the scratch space of summaries.
 type summarizer struct {
-	rows []uint32
+	orderer
 	ids  []trace.SpanID // sorted
 	lost []trace.SpanID // parent IDs that are not in ids
 	root *Row           // or nil
@@ -182,9 +197,9 @@ func (s *Set) earlier(a, b *Row) bool {
 	return cmp.Or(cmp.Compare(a.Start, b.Start), bytes.Compare(a.SpanID[:], b.SpanID[:]), cmp.Compare(x.Service, y.Service), cmp.Compare(x.Name, y.Name)) < 0
 }
 
+// sum summarizes trace t, whose distinct rows w has.
 func (w *summarizer) sum(s *Set, t uint32) storage.Summary {
 	tr := s.traces.at(t)
-	w.rows = s.distinctRows(context.Background(), t, w.rows[:0])
 	sum := storage.Summary{ID: tr.ID, Start: tr.Start, End: tr.End, Spans: len(w.rows)}
 	w.ids, w.lost, w.root = w.ids[:0], w.lost[:0], nil
 	for _, r := range w.rows {

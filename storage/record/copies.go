@@ -20,11 +20,7 @@ import (
 type instant uint64
 
 func instantOf(id trace.ID, span trace.SpanID, at uint64) instant {
-	var key [32]byte
-	copy(key[:], id[:])
-	copy(key[16:], span[:])
-	binary.LittleEndian.PutUint64(key[24:], at)
-	return instant(xxhash.Sum64(key[:]))
+	return instant(trace.RecordHash(id, span, at))
 }
 
 // numbering gives the records of a request their span IDs.

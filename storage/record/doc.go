@@ -16,8 +16,7 @@
 //	lookup ─► frontend ─┬► TENANT       spans   ─┬► spans with records as events
 //	                    └► TENANT~logs  records ─┘
 //
-// Records are not attached to their spans on arrival. A record usually comes before its span, and a span that gains
-// events is no longer a duplicate of its retry.
+// Records are not attached to their spans on arrival. A record usually comes before its span.
 //
 // # Invariants
 //

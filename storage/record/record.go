@@ -26,7 +26,7 @@ var AnyTime = storage.TimeRange{Start: 1, End: math.MaxInt64}
 // Kind is the name of the span that stores a record, so that a query can select records by it.
 type Kind string
 
-// The kinds of records.
+// The kinds of records. Package trace needs to know them, so that it does not merge different records as copies.
 const (
 	Exception Kind = "exception" // its span has the status error, and its event is named "exception"
 	Message   Kind = "message"   // of a language model

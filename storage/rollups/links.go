@@ -448,10 +448,12 @@ func (s *span) edgeFrom(queue string) Key {
 	return Key{Client: Node{Name: queue, Kind: Queue}, Server: s.service, Connection: MessagingSystem, Environment: s.environment, Facts: factsOfCall(s, s, false)}
 }
 
-// compare orders spans by their start times, then by their other fields.
+// compare orders spans by their start times, then by their other fields. Of the copies of a span, the one that ends
+// last comes first.
 func (e *linkEnd) compare(o *linkEnd) int {
 	if e.start != o.start {
 		return cmp.Compare(e.start, o.start)
 	}
-	return cmp.Or(e.span.compare(&o.span), cmp.Compare(e.queue, o.queue), cmp.Compare(e.role, o.role), cmp.Compare(e.facts, o.facts))
+	longerFirst := cmp.Or(e.service.Compare(o.service), cmp.Compare(e.kind, o.kind), cmp.Compare(o.duration, e.duration))
+	return cmp.Or(longerFirst, e.span.compare(&o.span), cmp.Compare(e.queue, o.queue), cmp.Compare(e.role, o.role), cmp.Compare(e.facts, o.facts))
 }

@@ -12,8 +12,8 @@ import (
 )
 
 // Assemble makes one whole trace of fragments, each the OTLP TracesData wire
-// bytes of spans of the same trace. Spans that are equal by Identity are one
-// span, and resources and scopes with equal content are one. The result is a
+// bytes of spans of the same trace. The copies of a span are one span (see
+// SpanKey), and resources and scopes with equal content are one. The result is a
 // function of the set of spans: the order of the fragments, how the spans are
 // spread over them and how often each comes change nothing. Of several byte
 // forms of equal content the smallest stands.

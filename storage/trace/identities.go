@@ -11,9 +11,11 @@ const (
 	// SameBytes compares the encoded bytes of spans, resources and scopes, which is enough to detect a
 	// retried request. It implies SameMeaning and takes a tenth of the time.
 	SameBytes
+	// SameSpan finds the copies of a span, whatever they contain. Read its hashes with KeyAndDuration.
+	SameSpan
 )
 
-// IdentityVersion identifies how both kinds of hashes are computed, and must change when the computation
+// IdentityVersion identifies how all kinds of hashes are computed, and must change when the computation
 // does. Processes compare hashes only if their versions match.
 const IdentityVersion = 1
 
@@ -23,6 +25,7 @@ type Identities struct {
 	By Likeness // must not change
 
 	resources map[uint32]*envelope
+	services  map[uint32]string
 	scopes    map[uint32][32]byte
 	hashed    []byte // scratch
 }
@@ -31,7 +34,13 @@ type Identities struct {
 // bytes.
 func (s *Identities) Of(resource uint32, resourceRaw []byte, scope uint32, scopeRaw, span []byte) (id [32]byte, err error) {
 	if s.resources == nil {
-		s.resources, s.scopes = map[uint32]*envelope{}, map[uint32][32]byte{}
+		s.resources, s.services, s.scopes = map[uint32]*envelope{}, map[uint32]string{}, map[uint32][32]byte{}
+	}
+	if s.By == SameSpan {
+		if s.services[resource] == "" {
+			s.services[resource] = ServiceNameFromResource(resourceRaw)
+		}
+		return sameSpanHash(s.services[resource], span)
 	}
 	r, ok := s.resources[resource]
 	if !ok {

@@ -11,6 +11,13 @@ import (
 
 // assemble builds a Trace from the spans of one trace. It reorders the slice.
 func (a *assembly) assemble(pending []*pendingSpan) (*Trace, error) {
+	if err := ctxsort.Func(a.ctx, pending, compareIDAndStart); err != nil {
+		return nil, err
+	}
+	pending, err := a.mergeCopies(pending)
+	if err != nil {
+		return nil, err
+	}
 	if err := a.group(pending); err != nil {
 		return nil, err
 	}
@@ -46,6 +53,70 @@ func (a *assembly) assemble(pending []*pendingSpan) (*Trace, error) {
 		t.Spans[i].Scope = int32(len(t.Scopes) - 1)
 	}
 	return t, nil
+}
+
+func compareIDAndStart(a, b *pendingSpan) int {
+	return cmp.Or(cmp.Compare(idKey(a.ID), idKey(b.ID)), cmp.Compare(a.Start, b.Start))
+}
+
+// mergeCopies replaces, in place, the copies of each span with the span that counts. Equal spans may remain. The list
+// must be sorted by compareIDAndStart.
+func (a *assembly) mergeCopies(pending []*pendingSpan) ([]*pendingSpan, error) {
+	for from, to := 0, 1; from < len(pending); from, to = to, to+1 {
+		first, differ := pending[from], false
+		for ; to < len(pending) && compareIDAndStart(first, pending[to]) == 0; to++ {
+			p := pending[to]
+			differ = differ || p.resource != first.resource || p.scope != first.scope || !bytes.Equal(p.Raw, first.Raw)
+		}
+		if !differ {
+			continue
+		}
+		if err := cmp.Or(a.ctx.Err(), a.mergeAmong(pending[from:to])); err != nil {
+			return nil, fmt.Errorf("span %s of trace %s: %w", first.ID, first.trace, err)
+		}
+	}
+	return slices.DeleteFunc(pending, func(p *pendingSpan) bool { return p == nil }), nil
+}
+
+// mergeAmong merges the copies among spans with one ID and start. It sets those that no longer count to nil.
+func (a *assembly) mergeAmong(spans []*pendingSpan) error {
+	list := make([]Encoded, len(spans))
+	for i, p := range spans {
+		list[i] = Encoded{a.resources.all[p.resource].raw, a.scopes.all[p.scope].raw, p.Raw}
+	}
+	groups, err := Copies(list)
+	if err != nil {
+		return err
+	}
+	for _, group := range groups {
+		merged, same, err := MergeCopies(list, group)
+		if err != nil {
+			return err
+		}
+		for _, i := range group {
+			if _, stays := slices.BinarySearch(same, i); !stays {
+				spans[i] = nil
+			}
+		}
+		if len(same) == 0 {
+			if spans[group[0]], err = a.pendingOf(merged); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// pendingOf reads a span that is in no fragment.
+func (a *assembly) pendingOf(e Encoded) (p *pendingSpan, err error) {
+	p = new(pendingSpan)
+	if p.resource, err = a.intern(&a.resources, e.Resource); err != nil {
+		return nil, err
+	}
+	if p.scope, err = a.intern(&a.scopes, e.Scope); err != nil {
+		return nil, err
+	}
+	return p, cmp.Or(p.read(e.Span), a.charge(spanBytes+len(e.Span)))
 }
 
 // resourceGroup is a resource by content: its smallest byte form and the
@@ -120,11 +191,9 @@ func comparePending(a, b *pendingSpan) int {
 	return compareIdentity(&a.Span, &b.Span)
 }
 
-// distinct removes duplicate spans in place, and computes identities for spans that share a span ID.
+// distinct removes duplicate spans in place, and computes identities for spans that share a span ID. The list must
+// be sorted by ID.
 func (a *assembly) distinct(pending []*pendingSpan) ([]*pendingSpan, error) {
-	if err := ctxsort.Func(a.ctx, pending, func(a, b *pendingSpan) int { return cmp.Compare(idKey(a.ID), idKey(b.ID)) }); err != nil {
-		return nil, err
-	}
 	kept := pending[:0]
 	for from := 0; from < len(pending); {
 		to := from + 1

@@ -13,8 +13,10 @@ const shownSize = 12
 // from those releases. Other processes never see identities.
 var WholeOrder bool
 
+const namespaceKey = "k8s.namespace.name"
+
 // shownKeys are the resource attributes that are never redacted (storage/tenant/redact).
-var shownKeys = [...]string{"k8s.namespace.name", serviceNameKey}
+var shownKeys = [...]string{namespaceKey, serviceNameKey}
 
 // shownResource appends the canonical form of the unredacted attributes of a ResourceSpans message.
 func shownResource(dst, resourceSpans []byte) []byte {

@@ -15,7 +15,7 @@ func TestUnshare(t *testing.T) {
 	}
 	tr := mustAssemble(t,
 		span(1, 0, 1, "root"), span(2, 1, KindClient, "client"), span(2, 1, KindServer, "server"), span(3, 2, 1, "child"),
-		span(4, 1, 1, "twin a"), span(4, 1, 1, "twin b"))
+		span(4, 1, 1, "twin a"), span(4, 1, KindConsumer, "twin b"))
 	got := tr.Unshare()
 	if got == tr || !bytes.Equal(got.Wire(), tr.Unshare().Wire()) {
 		t.Fatal("not changed, or not the same twice")

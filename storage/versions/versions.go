@@ -15,7 +15,7 @@ import (
 const TraceIndex = 1
 
 // DuplicateIndex is the newest version of the duplicate index. It is not negotiated either.
-const DuplicateIndex = 1
+const DuplicateIndex = 2
 
 // Corrections is the newest version of edge deltas, and of the envelope of summaries. It is not negotiated either.
 const Corrections = 2

@@ -94,12 +94,14 @@ type failure struct {
 	Status        int    // of an error that has an HTTP status
 	Work          int64  // of a *plan.TooMuchWorkError
 	OtherManifest bool   `json:",omitempty"` // it is plan.ErrOtherManifest
+	Copies        bool   `json:",omitempty"` // it is plan.ErrDifferingCopies
 	Memory        bool   `json:",omitempty"` // it is a *traceql.MemoryError
 	Text          string
 }
 
 func failureOf(err error) failure {
 	f := failure{Text: err.Error(), OtherManifest: errors.Is(err, plan.ErrOtherManifest), Memory: traceql.IsMemoryError(err)}
+	f.Copies = errors.Is(err, plan.ErrDifferingCopies)
 	var bad *traceql.RequestError
 	var own interface{ HTTPStatus() int }
 	var large *plan.TooMuchWorkError
@@ -115,6 +117,9 @@ func failureOf(err error) failure {
 }
 
 func (f *failure) error() error {
+	if f.Copies {
+		return plan.ErrDifferingCopies
+	}
 	if f.OtherManifest {
 		return plan.ErrOtherManifest
 	}

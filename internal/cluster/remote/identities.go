@@ -75,7 +75,7 @@ func (s *Server) Identities(ctx context.Context, m *remotepb.IdentitiesRequest) 
 	}
 	defer o.done()
 	from, ok := b.(storage.Identifier)
-	if !ok || s.evaluate == nil || m.GetVersion() != trace.IdentityVersion || m.GetLikeness() > uint32(trace.SameBytes) {
+	if !ok || s.evaluate == nil || m.GetVersion() != trace.IdentityVersion || m.GetLikeness() > uint32(trace.SameSpan) {
 		return nil, errNotEvaluated
 	}
 	set, err := toBitmap(m.GetAt().GetRows(), b.Rows())

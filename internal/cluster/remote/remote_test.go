@@ -333,7 +333,7 @@ func TestIdentities(t *testing.T) {
 	for row := 1; row < here[0].Rows(); row += 1 + rng.IntN(3) {
 		rows = append(rows, uint32(row))
 	}
-	for _, by := range []trace.Likeness{trace.SameMeaning, trace.SameBytes} {
+	for _, by := range []trace.Likeness{trace.SameMeaning, trace.SameBytes, trace.SameSpan} {
 		want, err := here[0].(storage.Identifier).Identities(t.Context(), by, rows)
 		got, errThere := there[0].(storage.Identifier).Identities(t.Context(), by, rows)
 		if err != nil || errThere != nil || !slices.Equal(got, want) {

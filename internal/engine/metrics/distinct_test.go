@@ -43,7 +43,7 @@ func TestDistinctCountOfThinnedTracesIsALowerBound(t *testing.T) {
 func TestMemoryOfDistinctValuesIsCounted(t *testing.T) {
 	spans := make([]enginetest.Span, 40_000)
 	for i := range spans {
-		spans[i] = enginetest.Span{ID: byte(i), Name: fmt.Sprint(i % 200), At: enginetest.At(time.Second), Attrs: map[string]any{"user": i}}
+		spans[i] = enginetest.Span{ID: byte(i), Name: fmt.Sprint(i % 200), At: enginetest.At(time.Second + time.Duration(i)), Attrs: map[string]any{"user": i}}
 	}
 	b := enginetest.BatchOf(t, spans)
 	used := func(by string) int64 {

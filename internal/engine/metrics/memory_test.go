@@ -32,7 +32,7 @@ func withBudget(t *testing.T, bytes setting.Bytes) context.Context {
 func TestCounterGrowsWithinBudget(t *testing.T) {
 	spans := make([]enginetest.Span, 5000)
 	for i := range spans {
-		spans[i] = enginetest.Span{ID: byte(i), Name: fmt.Sprintf("%08000d", i), At: enginetest.At(time.Second)}
+		spans[i] = enginetest.Span{ID: byte(i), Name: fmt.Sprintf("%08000d", i), At: enginetest.At(time.Second + time.Duration(i))}
 	}
 	b := enginetest.BatchOf(t, spans)
 	query := func() *Aggregator {

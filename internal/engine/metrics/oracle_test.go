@@ -20,7 +20,7 @@ func TestMetricsOracle(t *testing.T) {
 	for round := range enginetest.Rounds(t) {
 		testseed.Part(t, func(t testing.TB) {
 			rng := rand.New(rand.NewPCG(seed, uint64(round)))
-			set := traceqltest.RandomSet(rng).OTLP()
+			set := traceqltest.WithCopies(rng, traceqltest.RandomSet(rng)).OTLP()
 			truth, err := traceqltest.Read(set...)
 			if err != nil {
 				t.Fatal(err)

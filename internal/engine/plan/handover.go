@@ -69,3 +69,8 @@ func (h *Handover) Digest() uint64 {
 
 // ErrOtherManifest refuses a shard whose querier cannot use the manifest that the lead has used.
 var ErrOtherManifest = errors.New("the manifest has changed since the query began")
+
+// ErrDifferingCopies ends a query that is sharded by block, because two sources have copies of a span that must be
+// merged. The frontend shards it by trace instead, or runs it whole. It is an ErrOtherManifest, after which a frontend
+// of 0.6.0 does the same.
+var ErrDifferingCopies = fmt.Errorf("copies of a span lie in the blocks of several shards: %w", ErrOtherManifest)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/oklog/ulid/v2"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
@@ -212,6 +213,18 @@ func TestRunsAgainWithoutCountingTwice(t *testing.T) {
 	if r := f.run(units...); r.Imported != 4 || len(it.Identities(f.stored())) != 4 {
 		t.Errorf("--again must write duplicates that are recognized as such: %+v", r)
 	}
+}
+
+// Another backend does not return a span exactly as Clew has received it.
+func TestOverlappingSpansCountOnce(t *testing.T) {
+	f := newFixture(t)
+	received := ago(1, day)
+	td := it.Must(new(ptrace.ProtoUnmarshaler).UnmarshalTraces(received))
+	td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).Attributes().PutStr("internal.span.format", "otlp")
+	returned := it.Must(new(ptrace.ProtoMarshaler).MarshalTraces(td))
+	f.run(f.unit("received", received))
+	f.run(f.unit("returned", returned))
+	it.SameSpans(t, it.Must(trace.Assemble(f.stored())).Wire(), returned)
 }
 
 func TestUnitWithoutKeyIsAlwaysRead(t *testing.T) {

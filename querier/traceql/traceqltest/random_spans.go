@@ -158,6 +158,7 @@ func RandomSet(rng *rand.Rand) Set {
 			all = append(all, s)
 		}
 	}
+	keepApart(all)
 	rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	var set Set
 	for push := range slices.Chunk(all, 1+rng.IntN(len(all))) {

@@ -58,6 +58,7 @@ type Place struct {
 
 // Run compares engines with the reference evaluator. It stores the same random spans in every place, and
 // sends the same random requests to each. The answers of all places must also be bit-for-bit identical.
+// Every other round has differing copies of spans.
 // Run stops at the first place that differs, and reports a minimized case.
 func Run(t *testing.T, seed uint64, rounds int, places ...Place) {
 	t.Helper()
@@ -74,6 +75,9 @@ func runCases(t *testing.T, seed uint64, rounds int, places []Place, limit func(
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		set, asked := RandomSet(rng), newRequests(rng)
 		sees := limit(rng, set)
+		if round%2 == 1 { // the lists of tags also have the values of copies that lie in other sources than the last
+			set, asked.values = WithCopies(rng, set), nil
+		}
 		for _, place := range places {
 			c := &caseOf{place: place, seed: rng.Uint64(), sees: sees}
 			testseed.Part(t, func(t testing.TB) {

@@ -51,7 +51,7 @@ func (p *inputPage) badParent(row int) error {
 // tables adds a row's resource and scope to the output's tables if they are new.
 func (o *outputWriter) tables(r *columns.Row) {
 	l, t := o.l, o.m.tables
-	if len(l.Resources) < len(t.resources) || len(l.Scopes) < len(t.scopes) { // redaction has added some
+	if len(l.Resources) < len(t.resources) || len(l.Scopes) < len(t.scopes) { // redaction or merged copies have added some
 		l.Resources = append(l.Resources, unused(len(t.resources)-len(l.Resources))...)
 		l.Scopes = append(l.Scopes, unused(len(t.scopes)-len(l.Scopes))...)
 	}

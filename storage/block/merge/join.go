@@ -13,24 +13,26 @@ import (
 	"github.com/clewtrace/clew/storage/trace/preorder"
 )
 
-// traceJoiner joins the rows of one trace from several inputs. It removes duplicates and builds the tree
+// traceJoiner joins the rows of one trace from several inputs. It merges copies and builds the tree
 // as if the spans had arrived together. For each row it holds only the row's location and the fields that
 // the tree needs.
 type traceJoiner struct {
-	m     *merger
-	id    trace.ID
-	runs  []rowRun
-	first []uint32 // number of the first row of each run, then the total
-	from  []uint32 // by run: number of the first row of its input
-	input int      // 1 + the input of the last run
-	tree  preorder.Tree
-	ctx   context.Context // for the methods that Tree calls; err holds their error
-	err   error
-	em    [2]columns.Emitter
+	m      *merger
+	id     trace.ID
+	runs   []rowRun
+	first  []uint32 // number of the first row of each run, then the total
+	from   []uint32 // by run: number of the first row of its input
+	input  int      // 1 + the input of the last run
+	tree   preorder.Tree
+	merged *inputPage      // has the spans that were made of copies, and is pinned; may be nil
+	ctx    context.Context // for the methods that Tree calls; err holds their error
+	err    error
+	em     [2]columns.Emitter
 }
 
 func (j *traceJoiner) reset(id trace.ID) {
 	j.id, j.runs, j.first, j.from, j.input, j.err = id, j.runs[:0], append(j.first[:0], 0), j.from[:0], 0, nil
+	j.merged = nil
 }
 
 // add adds a run of rows. The runs of one input must be added consecutively.
@@ -51,8 +53,30 @@ func (j *traceJoiner) add(input int, r rowRun) error {
 
 // build makes the tree.
 func (j *traceJoiner) build(ctx context.Context) error {
-	n := j.first[len(j.runs)]
-	j.tree.Reset(int(n))
+	read := int(j.first[len(j.runs)])
+	if err := j.buildTree(ctx, nil); err != nil {
+		return err
+	}
+	if err := j.withoutCopies(ctx); err != nil || len(j.tree.Order) == read {
+		return err
+	}
+	j.m.out.Equal += uint64(read - len(j.tree.Order))
+	j.m.output.duplicates += read - len(j.tree.Order)
+	for _, i := range j.dropped() {
+		k, row := j.place(i)
+		if err := j.m.dropRows(ctx, &j.id, rowRun{j.runs[k].page, row, 1}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// buildTree makes the tree of all rows but some.
+func (j *traceJoiner) buildTree(ctx context.Context, omitted []uint32) error {
+	j.tree.Reset(int(j.first[len(j.runs)]))
+	for _, i := range omitted {
+		j.tree.Omit(i)
+	}
 	for i, r := range j.runs {
 		if err := j.spans(ctx, r, j.first[i], j.from[i]); err != nil {
 			return err
@@ -62,10 +86,7 @@ func (j *traceJoiner) build(ctx context.Context) error {
 	if err := j.tree.Build(ctx, j); err != nil {
 		return err
 	}
-	if j.err != nil || len(j.tree.Order) == int(n) {
-		return j.err
-	}
-	return j.dropDuplicates(ctx)
+	return j.err
 }
 
 // spans adds the rows of a run to the tree, numbered from at. The rows of the run's input are numbered
@@ -100,24 +121,18 @@ func (j *traceJoiner) place(i uint32) (k, row int) {
 	return k, j.runs[k].from + int(i-j.first[k])
 }
 
-// dropDuplicates accounts for the rows that the tree omitted as duplicates.
-func (j *traceJoiner) dropDuplicates(ctx context.Context) error {
+// dropped returns the rows that the tree lacks.
+func (j *traceJoiner) dropped() (rows []uint32) {
 	kept := storage.NewBitmap(int(j.first[len(j.runs)]))
 	for _, i := range j.tree.Order {
 		kept.Set(int(i))
 	}
 	for i := range j.first[len(j.runs)] {
-		if kept.Has(int(i)) {
-			continue
+		if !kept.Has(int(i)) {
+			rows = append(rows, i)
 		}
-		k, row := j.place(i)
-		if err := j.m.dropRows(ctx, &j.id, rowRun{j.runs[k].page, row, 1}); err != nil {
-			return err
-		}
-		j.m.out.Equal++
-		j.m.output.duplicates++
 	}
-	return nil
+	return rows
 }
 
 // write writes the rows in tree order. Rows that are consecutive in a page are written as one run.
@@ -133,6 +148,9 @@ func (j *traceJoiner) write(ctx context.Context, o *outputWriter) error {
 			return err
 		}
 		at += n
+	}
+	if j.merged != nil {
+		j.m.unpin(j.merged)
 	}
 	return nil
 }
@@ -151,7 +169,7 @@ func (j *traceJoiner) Kind(i uint32) int32 {
 }
 
 // emit returns row i as an encoded span. It does nothing after an error.
-func (j *traceJoiner) emit(e *columns.Emitter, i uint32) (s wireSpan) {
+func (j *traceJoiner) emit(e *columns.Emitter, i uint32) (s trace.Encoded) {
 	if k, row := j.place(i); j.err == nil {
 		s, j.err = j.m.emit(j.ctx, e, j.runs[k].page, row, j.id, j.tree.ParentID(i))
 	}
@@ -161,7 +179,7 @@ func (j *traceJoiner) emit(e *columns.Emitter, i uint32) (s wireSpan) {
 // Identity implements preorder.TreeSpans.
 func (j *traceJoiner) Identity(i uint32) (id [32]byte) {
 	if s := j.emit(&j.em[0], i); j.err == nil {
-		id, j.err = trace.Identity(s.resource, s.scope, s.span)
+		id, j.err = trace.Identity(s.Resource, s.Scope, s.Span)
 	}
 	return id
 }
@@ -169,5 +187,5 @@ func (j *traceJoiner) Identity(i uint32) (id [32]byte) {
 // Alike implements preorder.TreeSpans.
 func (j *traceJoiner) Alike(i, k uint32) bool {
 	a, b := j.emit(&j.em[0], i), j.emit(&j.em[1], k)
-	return bytes.Equal(a.span, b.span) && bytes.Equal(a.resource, b.resource) && bytes.Equal(a.scope, b.scope)
+	return bytes.Equal(a.Span, b.Span) && bytes.Equal(a.Resource, b.Resource) && bytes.Equal(a.Scope, b.Scope)
 }

@@ -2,7 +2,7 @@
 // output and the tables in memory:
 //
 //	inputs ──> cursors, by trace ID ──┬─ trace of one input: rows are copied column by column
-//	                                  └─ of several: joined, equal spans once, one tree
+//	                                  └─ of several: joined, copies merged, one tree
 //	       ──> row group in the making ──> write.Writer
 //
 // Traces that are out of window in any input are merged in a second pass, because they are stored last.
@@ -88,7 +88,7 @@ type Merged struct {
 	samples []sampledTrace
 }
 
-// Merge writes the spans of all inputs to new blocks. It removes duplicates and joins traces that are
+// Merge writes the spans of all inputs to new blocks. It merges the copies of spans and joins traces that are
 // split across inputs. It calls next to create each output block when the first span for that block is
 // ready. The outputs have no coverage. After an error, anything written is unusable.
 func Merge(ctx context.Context, inputs []*read.Block, next func() (ulid.ULID, object.Output, error), o Options) (*Merged, error) {

@@ -84,13 +84,19 @@ var mergeRules = []write.Promotion{write.DefaultPromotion(), {MaxColumns: 1000, 
 
 func newMergeCase(t testing.TB, seed uint64) *mergeCase {
 	t.Helper()
+	return mergeCaseOf(t, seed, false)
+}
+
+// mergeCaseOf is newMergeCase, with differing copies of spans if copies is set and the seed is odd.
+func mergeCaseOf(t testing.TB, seed uint64, copies bool) *mergeCase {
+	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 77))
 	c := &mergeCase{rng: rng, all: columns.New("all", columns.DefaultOptions()), want: map[[32]byte]int{}}
 	var requests [][]byte
 	if seed%2 == 0 {
 		requests = blocktest.RandomRequests(t, seed, 1+rng.IntN(120))
 	} else {
-		gen := tracetest.New(rng, tracetest.Config{Traces: 1 + rng.IntN(40), Now: blocktest.TestEpoch})
+		gen := tracetest.New(rng, tracetest.Config{Traces: 1 + rng.IntN(40), Now: blocktest.TestEpoch, Copies: copies})
 		for range 3 + rng.IntN(60) {
 			requests = append(requests, gen.Request())
 		}
@@ -150,7 +156,7 @@ func (c *mergeCase) options(t testing.TB) Options {
 func TestMerge(t *testing.T) {
 	for seed := range uint64(effort.Rounds(t, 6, 20, 60)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			c := newMergeCase(t, seed)
+			c := mergeCaseOf(t, seed, seed%4 == 1)
 			o := c.options(t)
 			m := mergeBlocks(t, c.inputs, o)
 			if len(m.Blocks) != 1 || m.InputSpans != c.spans || m.Spans != uint64(c.rows) {

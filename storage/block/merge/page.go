@@ -27,6 +27,8 @@ type inputPage struct {
 	cols   []*pageColumn // variable-length columns and promoted attributes
 	moved  bool          // the columns of moved attributes were built
 	held   bool          // some of the page is decoded
+	// isMerged marks a page of merged copies. It is too small to share memory with the others.
+	isMerged bool
 	// redacted is nil unless the page is loaded and has rows that may lose attributes.
 	redacted *redactedPage
 	// valueBytes holds, for each row, the cumulative size of the variable-length values up to and
@@ -184,6 +186,9 @@ func (m *pagePool) decode(ctx context.Context, p *inputPage, c, col int) (*pageC
 
 // drop returns the memory of a page to the pool.
 func (m *pagePool) drop(p *inputPage) {
+	if p.isMerged {
+		return
+	}
 	for c, v := range p.cols {
 		m.release(c, v)
 	}

@@ -95,12 +95,9 @@ func (x *redactor) mayChange(c *cursor) bool {
 func (x *redactor) resource(rule int, n uint32) uint32 {
 	to, ok := x.resources[tableEntry{rule, n}]
 	if !ok {
-		t, r := x.t, x.t.resources[n]
+		r := x.t.resources[n]
 		r.Raw = x.rules[rule].FromResource(r.Raw)
-		var fresh bool
-		if to, fresh = number(t.resourceNumber, appendResourceKey(nil, &r)); fresh {
-			t.resources, t.service = append(t.resources, r), append(t.service, t.service[n])
-		}
+		to = x.t.addResource(r)
 		x.resources[tableEntry{rule, n}] = to
 	}
 	return to
@@ -109,11 +106,7 @@ func (x *redactor) resource(rule int, n uint32) uint32 {
 func (x *redactor) scope(rule int, n uint32) uint32 {
 	to, ok := x.scopes[tableEntry{rule, n}]
 	if !ok {
-		raw := x.rules[rule].FromScope(x.t.scopes[n])
-		var fresh bool
-		if to, fresh = number(x.t.scopeNumber, raw); fresh {
-			x.t.scopes = append(x.t.scopes, raw)
-		}
+		to = x.t.addScope(x.rules[rule].FromScope(x.t.scopes[n]))
 		x.scopes[tableEntry{rule, n}] = to
 	}
 	return to

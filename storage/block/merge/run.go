@@ -62,7 +62,7 @@ func (m *merger) run(ctx context.Context) error {
 	}
 	m.pages, m.deferred = newMergePages(m.tables), make([][]rowRun, len(m.inputs))
 	if m.pages.redactor = newRedactor(m.opts.Redactions, m.tables); m.pages.redactor == nil {
-		m.tables.resourceNumber, m.tables.scopeNumber = nil, nil // only redaction adds to these tables
+		m.tables.resourceNumber, m.tables.scopeNumber = nil, nil // few merges add to these tables
 	}
 	m.output = newMergeOutput(m, removed)
 	m.join.m = m
@@ -176,7 +176,7 @@ func (m *merger) traces(ctx context.Context, h cursors, outOfWindow bool) error 
 			err = m.deferTrace(ctx)
 		case m.opts.Hidden != nil && m.opts.Hidden(&id):
 			err = m.skipHidden(ctx)
-		case len(m.current) == 1 && !m.pages.redactor.mayChange(m.current[0]):
+		case len(m.current) == 1 && !m.pages.redactor.mayChange(m.current[0]) && !m.current[0].hasAdjacentCopies():
 			err = m.copyTrace(ctx, outOfWindow)
 		default:
 			err = m.joinTrace(ctx, outOfWindow)

@@ -10,15 +10,12 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// wireSpan is an encoded span in the form that trace.Identity takes.
-type wireSpan struct{ resource, scope, span []byte }
-
 // emit encodes a row of a page. The result is valid until e is used again.
-func (m *merger) emit(ctx context.Context, e *columns.Emitter, p *inputPage, row int, id trace.ID, parent trace.SpanID) (wireSpan, error) {
+func (m *merger) emit(ctx context.Context, e *columns.Emitter, p *inputPage, row int, id trace.ID, parent trace.SpanID) (trace.Encoded, error) {
 	m.pin(p)
 	defer m.unpin(p)
 	if err := m.pages.load(ctx, p); err != nil {
-		return wireSpan{}, err
+		return trace.Encoded{}, err
 	}
 	s := spanReader{m: m, ctx: ctx, p: p, row: row}
 	f, t, r, ops := &m.tables.fixed, m.tables, &p.rows[row], m.pages.ops
@@ -26,7 +23,7 @@ func (m *merger) emit(ctx context.Context, e *columns.Emitter, p *inputPage, row
 		Start: r.start, End: r.start + r.duration, Flags: r.flags, Status: r.status, StatusMessage: s.bytes(f.StatusMessage)}
 	rest := s.bytes(f.Rest)
 	if s.err != nil {
-		return wireSpan{}, s.err
+		return trace.Encoded{}, s.err
 	}
 	e.Reset(nil)
 	e.Begin(0, 0, nil, nil, &span)
@@ -42,7 +39,7 @@ func (m *merger) emit(ctx context.Context, e *columns.Emitter, p *inputPage, row
 		default:
 			var ok bool
 			if bits, val, rest, ok = index.NextRestValue(rest, a.typ); !ok {
-				return wireSpan{}, p.g.columnError(p.g.in.fixed.Rest, fmt.Errorf("page %d: row %d: %w", p.number, row, object.Corruptf("values do not fit their shape")))
+				return trace.Encoded{}, p.g.columnError(p.g.in.fixed.Rest, fmt.Errorf("page %d: row %d: %w", p.number, row, object.Corruptf("values do not fit their shape")))
 			}
 		}
 		e.Attr(a.key, a.typ, bits, val)
@@ -51,9 +48,9 @@ func (m *merger) emit(ctx context.Context, e *columns.Emitter, p *inputPage, row
 	e.Raw(s.bytes(f.Events))
 	e.Raw(s.bytes(f.Links))
 	if s.err != nil {
-		return wireSpan{}, s.err
+		return trace.Encoded{}, s.err
 	}
-	return wireSpan{t.resources[r.resource].Raw, t.scopes[r.scope], e.Span()}, nil
+	return trace.Encoded{Resource: t.resources[r.resource].Raw, Scope: t.scopes[r.scope], Span: e.Span()}, nil
 }
 
 // spanReader reads the columns of one row. After an error all values are zero.

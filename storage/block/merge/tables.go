@@ -86,6 +86,38 @@ func (t *mergedTables) add(in *inputBlock) {
 	}
 }
 
+// addResource returns the number of a resource, after finish. An input must have its service.
+func (t *mergedTables) addResource(r index.Resource) uint32 {
+	if t.resourceNumber == nil {
+		t.resourceNumber = map[string]uint32{}
+		for i := range t.resources {
+			number(t.resourceNumber, appendResourceKey(nil, &t.resources[i]))
+		}
+	}
+	n, fresh := number(t.resourceNumber, appendResourceKey(nil, &r))
+	if fresh {
+		service, _ := slices.BinarySearch(t.services, r.Service)
+		t.resources = append(t.resources, index.Resource{Raw: slices.Clone(r.Raw), Service: r.Service})
+		t.service = append(t.service, uint32(service))
+	}
+	return n
+}
+
+// addScope returns the number of a scope, after finish.
+func (t *mergedTables) addScope(raw []byte) uint32 {
+	if t.scopeNumber == nil {
+		t.scopeNumber = map[string]uint32{}
+		for _, known := range t.scopes {
+			number(t.scopeNumber, known)
+		}
+	}
+	n, fresh := number(t.scopeNumber, raw)
+	if fresh {
+		t.scopes = append(t.scopes, slices.Clone(raw))
+	}
+	return n
+}
+
 func (t *mergedTables) attr(k attrKind) uint32 {
 	n, ok := t.attrNumber[k]
 	if !ok {
@@ -103,7 +135,7 @@ func (t *mergedTables) attr(k attrKind) uint32 {
 
 // finish chooses the columns of the outputs, and orders the services.
 func (t *mergedTables) finish(rule *write.Promotion) error {
-	t.keyNumber = nil // attrNumber is needed once more
+	t.keyNumber = nil
 	for i := range t.resources {
 		t.services = append(t.services, t.resources[i].Service)
 	}

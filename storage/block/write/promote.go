@@ -99,6 +99,9 @@ func (c *shapeCounts) count(set *columns.Set, share float64) {
 	entries := map[[2]uint32]uint32{}
 	hasResource, hasScope := make([]bool, set.NumResources()), make([]bool, set.NumScopes())
 	for r := range n {
+		if set.Replaced(r) {
+			continue
+		}
 		row := set.Row(r)
 		if !hasResource[row.Resource] {
 			hasResource[row.Resource], c.resources = true, append(c.resources, row.Resource)

@@ -37,6 +37,10 @@ const (
 	Duplicates Kind = "copies2"
 )
 
+// CopiesRule is added to the digests of the kinds that depend on which spans are copies. Releases up to 0.6.0 took
+// only equal spans for copies, and added nothing.
+const CopiesRule = 1
+
 // Name identifies a correction.
 type Name struct {
 	Block  ulid.ULID

@@ -48,6 +48,8 @@ type candidate struct {
 	Shared
 	span
 	equal bool
+	// differs has its copies among the originals, if none equals it.
+	differs []Differing
 }
 
 // Run returns the duplicate spans in the given traces. A source's error is returned as a *SideError.
@@ -77,7 +79,7 @@ func (c *Comparison) Run(ctx context.Context, list []Shared) (*Copies, error) {
 			return nil, err
 		}
 	}
-	if len(c.out.traces) == 0 && len(c.out.tooLarge) == 0 {
+	if len(c.out.traces) == 0 && len(c.out.tooLarge) == 0 && len(c.out.differing) == 0 {
 		return nil, nil
 	}
 	slices.SortFunc(c.out.traces, func(a, b copied) int { return cmp.Compare(a.trace, b.trace) })
@@ -99,7 +101,7 @@ func (c *Comparison) add(ctx context.Context, s Shared) (err error) {
 		c.candidates = append(c.candidates, candidate{Shared: s, span: p})
 	}
 	if len(c.candidates) == before {
-		c.Index.cacheDuplicates(c.pairOf(&a, &b), nil)
+		c.Index.cacheCopies(c.pairOf(&a, &b), traceCopies{})
 	}
 	return nil
 }
@@ -118,8 +120,13 @@ func alsoIn(list, others []span) iter.Seq[span] {
 	}
 }
 
-// record adds a trace to the result. spans holds the indexes of its duplicates within the trace.
-func (c *Comparison) record(s Shared, id *trace.ID, spans []uint32) {
+// record adds a trace to the result.
+func (c *Comparison) record(s Shared, id *trace.ID, found traceCopies) {
+	for _, d := range found.differing {
+		d.Trace, d.Earlier.Place, d.Later.Place = *id, s.Earlier, s.Later
+		c.out.differing = append(c.out.differing, d)
+	}
+	spans := found.equal
 	if len(spans) == 0 {
 		return
 	}
@@ -139,23 +146,28 @@ func (c *Comparison) confirm(ctx context.Context) error {
 		return nil
 	}
 	defer func() { c.originals, c.candidates = c.originals[:0], list[:0] }()
-	if err := c.markEqual(ctx); err != nil {
+	others, err := c.markEqual(ctx)
+	if err == nil {
+		err = c.markDiffering(ctx, others)
+	}
+	if err != nil {
 		return err
 	}
 	for from, to := 0, 0; from < len(list); from = to {
 		s := list[from].Shared
 		first, f := c.Earlier.fragment(s.Earlier), c.Later.fragment(s.Later)
-		var spans []uint32
+		var found traceCopies
 		for to = from; to < len(list) && list[to].Shared == s; to++ {
-			if p := &list[to]; p.equal {
-				spans = append(spans, p.row-f.from)
+			p := &list[to]
+			if found.differing = append(found.differing, p.differs...); p.equal {
+				found.equal = append(found.equal, p.row-f.from)
 			}
 		}
-		if slices.Sort(spans); len(spans) == int(f.to-f.from) {
-			spans = allSpans
+		if slices.Sort(found.equal); len(found.equal) == int(f.to-f.from) {
+			found.equal = allSpans
 		}
-		c.Index.cacheDuplicates(c.pairOf(&first, &f), spans)
-		c.record(s, f.trace, spans)
+		c.Index.cacheCopies(c.pairOf(&first, &f), found)
+		c.record(s, f.trace, found)
 	}
 	return nil
 }

@@ -4,6 +4,8 @@
 //
 //	hashes of trace IDs ─► traces in both ─► spans with the same start ─► and ID ─► trace.Identity
 //
+// Spans that remain may still be copies of one span that differ (differing.go).
+//
 // The compared spans are immutable, so a result never goes stale. Results are cached for each pair of
 // sources, and those for blocks are also stored in the duplicate index (Table). A query that counts
 // individual spans can then skip the duplicates in the later source without joining traces.
@@ -20,9 +22,10 @@ import (
 
 // Copies lists the spans of the later source that are also in the earlier source.
 type Copies struct {
-	traces   []copied
-	tooLarge []trace.ID
-	spans    []uint32 // for partly duplicated traces, the indexes of the duplicates within the trace
+	traces    []copied
+	tooLarge  []trace.ID
+	differing []Differing
+	spans     []uint32 // for partly duplicated traces, the indexes of the duplicates within the trace
 }
 
 // copied is the compact form of a Trace.
@@ -91,7 +94,7 @@ func (c *Copies) bytes() int {
 	if c == nil {
 		return 0
 	}
-	return 24*len(c.traces) + 4*len(c.spans) + 16*len(c.tooLarge)
+	return 24*len(c.traces) + 4*len(c.spans) + 16*len(c.tooLarge) + differingBytes*len(c.differing)
 }
 
 // Len returns the number of traces with duplicates.

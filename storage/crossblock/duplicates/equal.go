@@ -13,21 +13,13 @@ import (
 
 // markEqual marks the candidates that equal one of the originals. Nearly all duplicates are
 // byte-identical, so only the remaining candidates are read again and compared by meaning. A source has no
-// duplicates within itself, so each original matches at most one candidate.
-func (c *Comparison) markEqual(ctx context.Context) error {
-	originals := c.originals
+// duplicates within itself, so each original matches at most one candidate. It returns the other originals.
+func (c *Comparison) markEqual(ctx context.Context) (originals []span, err error) {
+	originals = c.originals
 	for _, by := range []trace.Likeness{trace.SameBytes, trace.SameMeaning} {
-		a, b := newIdentified(c.Earlier, false), newIdentified(c.Later, true)
-		for _, p := range originals {
-			a.add(p)
-		}
-		for _, p := range c.candidates {
-			if !p.equal {
-				b.add(p.span)
-			}
-		}
-		if err := identify(ctx, by, a, b); err != nil {
-			return err
+		a, b, err := c.identifyRest(ctx, by, originals)
+		if err != nil {
+			return nil, err
 		}
 		alone := make(map[[32]byte]span, len(originals))
 		for _, p := range originals {
@@ -44,7 +36,21 @@ func (c *Comparison) markEqual(ctx context.Context) error {
 			break
 		}
 	}
-	return nil
+	return originals, nil
+}
+
+// identifyRest reads the identities of some originals, and of the candidates that equal none so far.
+func (c *Comparison) identifyRest(ctx context.Context, by trace.Likeness, originals []span) (earlier, later *identified, err error) {
+	earlier, later = newIdentified(c.Earlier, false), newIdentified(c.Later, true)
+	for _, p := range originals {
+		earlier.add(p)
+	}
+	for _, p := range c.candidates {
+		if !p.equal {
+			later.add(p.span)
+		}
+	}
+	return earlier, later, identify(ctx, by, earlier, later)
 }
 
 // identified holds selected spans of one side and their identities.

@@ -160,6 +160,14 @@ func TestEqualSpans(t *testing.T) {
 	if !maps.Equal(got, want) {
 		t.Errorf("traces with duplicates: %v, want %v", got, want)
 	}
+	for _, d := range found.Differing() {
+		if n := d.Trace[1]; cases[n].equal || d.LaterEndsLast || d.Earlier.Place != uint32(n) {
+			t.Errorf("differing: %+v", d)
+		}
+	}
+	if n := len(found.Differing()); n != len(cases)-len(want) {
+		t.Errorf("%d spans have differing copies", n)
+	}
 	if got := int(asked.Load()); got != len(cases)-1 {
 		t.Errorf("%d spans are asked what they mean, want all but the first of %d", got, len(cases))
 	}

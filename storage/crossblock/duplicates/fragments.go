@@ -37,17 +37,24 @@ var allSpans = []uint32{1<<32 - 1}
 
 func isAll(spans []uint32) bool { return len(spans) == 1 && spans[0] == allSpans[0] }
 
-// cachedDuplicates returns the cached positions of the duplicates in the later fragment.
-func (x *Index) cachedDuplicates(p fragmentPair) (spans []uint32, ok bool) {
+// traceCopies is the result of comparing two fragments.
+type traceCopies struct {
+	equal     []uint32    // the positions of the duplicates in the later one
+	differing []Differing // without the trace and its places
+}
+
+func (t traceCopies) bytes() int64 { return int64(4*len(t.equal) + differingBytes*len(t.differing)) }
+
+func (x *Index) cachedCopies(p fragmentPair) (found traceCopies, ok bool) {
 	if x == nil || !p.cacheable() {
-		return nil, false
+		return found, false
 	}
 	return cachedFragments.Get(x.cache, resultKey(x, p))
 }
 
-func (x *Index) cacheDuplicates(p fragmentPair, spans []uint32) {
+func (x *Index) cacheCopies(p fragmentPair, found traceCopies) {
 	if x == nil || !p.cacheable() {
 		return
 	}
-	cachedFragments.Put(x.cache, resultKey(x, p), spans)
+	cachedFragments.Put(x.cache, resultKey(x, p), found)
 }

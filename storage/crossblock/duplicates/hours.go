@@ -92,7 +92,7 @@ func prune(ctx context.Context, store backend.Store, key string, list []*manifes
 		return err
 	}
 	t, err := decodeTable(stored)
-	if err != nil || len(list) == 0 {
+	if err != nil || len(list) == 0 || len(t.blocks) == 0 {
 		return store.Delete(ctx, key)
 	}
 	had := len(t.blocks)

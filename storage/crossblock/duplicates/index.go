@@ -40,7 +40,7 @@ type Index struct {
 var (
 	cachedPairs     = cache.Kind[*Copies]{Name: "duplicates", Size: func(c *Copies) int64 { return int64(c.bytes()) }}
 	cachedHashes    = cache.Kind[*Hashes]{Name: "trace_hashes", Size: func(h *Hashes) int64 { return int64(h.bytes()) }}
-	cachedFragments = cache.Kind[[]uint32]{Name: "live_duplicates", Size: func(s []uint32) int64 { return 4 * int64(len(s)) }}
+	cachedFragments = cache.Kind[traceCopies]{Name: "live_duplicates", Size: traceCopies.bytes}
 )
 
 // cacheKey needs no tenant, because the IDs of blocks and the marks of live batches are unique.

@@ -26,8 +26,8 @@ func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared
 			continue
 		}
 		both := c.pairOf(&a, &b)
-		if spans, ok := c.Index.cachedDuplicates(both); ok {
-			c.record(s, a.trace, spans)
+		if found, ok := c.Index.cachedCopies(both); ok {
+			c.record(s, a.trace, found)
 			continue
 		}
 		if c.startsA, err = c.Earlier.appendStarts(ctx, c.startsA[:0], &a); err != nil {
@@ -39,7 +39,7 @@ func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared
 		if haveCommon(c.startsA, c.startsB) {
 			out = append(out, s)
 		} else {
-			c.Index.cacheDuplicates(both, nil)
+			c.Index.cacheCopies(both, traceCopies{})
 		}
 	}
 	return out, nil

@@ -75,7 +75,10 @@ func decodeTable(b []byte) (*Table, error) {
 	if len(b) < headerBytes || string(b[:len(tableMagic)]) != tableMagic {
 		return nil, errCorrupt
 	}
-	if v := binary.LittleEndian.Uint32(b[8:]); v != versions.DuplicateIndex {
+	switch v := binary.LittleEndian.Uint32(b[8:]); {
+	case v == 1: // it does not know which blocks have differing copies
+		return newTable(), nil
+	case v != versions.DuplicateIndex:
 		return nil, fmt.Errorf("of version %d: this release reads %d", v, versions.DuplicateIndex)
 	}
 	if crc32.Checksum(b[headerBytes:], castagnoli) != binary.LittleEndian.Uint32(b[12:]) {

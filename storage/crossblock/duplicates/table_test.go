@@ -25,9 +25,14 @@ import (
 
 // retriedBlocks returns an Update of blocks that share some requests. The first block has all of them.
 func retriedBlocks(t *testing.T, blocks int) (*Update, *backendtest.Memory) {
+	return blocksOf(t, blocks, false)
+}
+
+// blocksOf is retriedBlocks, with differing copies of spans if copies is set.
+func blocksOf(t *testing.T, blocks int, copies bool) (*Update, *backendtest.Memory) {
 	const now = 1_700_000_000e9
 	rng, store := rand.New(rand.NewPCG(testseed.New(t), 1)), new(backendtest.Memory)
-	gen := tracetest.New(rng, tracetest.Config{Traces: 60, Now: now})
+	gen := tracetest.New(rng, tracetest.Config{Traces: 60, Now: now, Copies: copies})
 	var requests [][]byte
 	for range 40 {
 		requests = append(requests, gen.Request())
@@ -202,7 +207,7 @@ func TestTablesAreCached(t *testing.T) {
 	}
 }
 
-// keptBody is that of a table of version 1, written by FORMAT.md: three blocks, a pair with two traces, and one
+// keptBody is that of a table of version 2, written by FORMAT.md: three blocks, a pair with two traces, and one
 // that is left open.
 var keptBody = slices.Concat([]byte{3}, ulid.ULID{1}.Bytes(), ulid.ULID{2}.Bytes(), ulid.ULID{3}.Bytes(), []byte{
 	2, 0, 1, 2, 7, 0, 0, 0, 0, 0, 0, 0, 5, 6, 0, 9, 1, 0, 0, 0, 0, 0, 0, 1, 2, 2, 0, 4, 1, 2, 0})
@@ -210,7 +215,7 @@ var keptBody = slices.Concat([]byte{3}, ulid.ULID{1}.Bytes(), ulid.ULID{2}.Bytes
 func TestTableFormat(t *testing.T) {
 	stored := withHeader(keptBody)
 	table, err := decodeTable(stored)
-	if err != nil || !bytes.HasPrefix(stored, []byte("CLEWCOPY\x01\x00\x00\x00")) || !bytes.Equal(table.encode(), stored) {
+	if err != nil || !bytes.HasPrefix(stored, []byte("CLEWCOPY\x02\x00\x00\x00")) || !bytes.Equal(table.encode(), stored) {
 		t.Fatalf("%x: %v", stored, err)
 	}
 	got, _ := table.Get(Key{Block: ulid.ULID{1}}, Key{Block: ulid.ULID{2}})
@@ -225,6 +230,23 @@ func TestTableFormat(t *testing.T) {
 				t.Errorf("damage at byte %d is not seen", i)
 			}
 		}
+	}
+}
+
+// 0.6.0 lists no pair for two blocks with differing copies, which would say that they share no span.
+func TestTableOfVersion1IsNotBelieved(t *testing.T) {
+	stored := withHeader(keptBody)
+	stored[len(tableMagic)] = 1
+	table, err := decodeTable(stored)
+	if _, known := table.Get(Key{Block: ulid.ULID{1}}, Key{Block: ulid.ULID{3}}); err != nil || known {
+		t.Errorf("known: %t, %v", known, err)
+	}
+}
+
+func TestDifferingCopiesAreLeftToQueries(t *testing.T) {
+	u, _ := blocksOf(t, 3, true)
+	if done := run(t, u); done.LeftOpen != 3 {
+		t.Errorf("%d of 3 pairs are left open", done.LeftOpen)
 	}
 }
 

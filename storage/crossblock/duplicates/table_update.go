@@ -46,7 +46,7 @@ type Update struct {
 type Updated struct {
 	Table    *Table
 	Blocks   int  // blocks added
-	LeftOpen int  // their pairs that stay unresolved because they are too large or damaged
+	LeftOpen int  // their pairs that stay unresolved because they are too large or damaged, or have differing copies
 	Full     bool // the table has reached its size limit
 }
 
@@ -115,7 +115,7 @@ func (u *Update) pairsOf(ctx context.Context, e *manifest.Entry, t *Table, budge
 		switch p := (blockPair{earlier.ID, later.ID}); {
 		case err != nil && !isPermanent(err):
 			return nil, fmt.Errorf("compare blocks %s and %s: %w", earlier.ID, later.ID, err)
-		case err != nil || len(c.TooLarge()) > 0 || c.bytes() > max(budget, 0):
+		case err != nil || len(c.TooLarge()) > 0 || len(c.Differing()) > 0 || c.bytes() > max(budget, 0):
 			pairs[p] = nil
 		case c != nil:
 			pairs[p], budget = c, budget-c.bytes()

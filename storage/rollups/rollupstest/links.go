@@ -41,7 +41,9 @@ func (g *graph) target(s *span, id spanID) *span {
 		return slices.IndexFunc([]string{"create", "send", "receive", "process", "settle"}, func(name string) bool { return s.does(name) })
 	}
 	return slices.MinFunc(found, func(a, b *span) int {
-		return cmp.Or(compare(a, b), cmp.Compare(a.queue(), b.queue()), operation(a)-operation(b), cmp.Compare(a.factsAsEnd(), b.factsAsEnd()))
+		longerFirst := cmp.Or(cmp.Compare(a.StartTimestamp(), b.StartTimestamp()), a.node().Compare(b.node()), cmp.Compare(a.kind(), b.kind()),
+			cmp.Compare(max(b.duration(), 0), max(a.duration(), 0)))
+		return cmp.Or(longerFirst, compare(a, b), cmp.Compare(a.queue(), b.queue()), operation(a)-operation(b), cmp.Compare(a.factsAsEnd(), b.factsAsEnd()))
 	})
 }
 

@@ -58,6 +58,7 @@ func RandomSpans(rng *rand.Rand, at time.Time, traces int) (out [][]byte) {
 			all, spans = append(all, td), append(spans, s)
 		}
 	}
+	keepApart(spans)
 	for i, s := range spans {
 		for range pick(rng, 0, 0, 0, 0, 1, 3) {
 			to, l := pick(rng, spans[rng.IntN(len(spans))], spans[max(0, i-1-rng.IntN(3))], spans[rng.IntN(min(len(spans), 4))]), s.Links().AppendEmpty()

@@ -3,6 +3,7 @@ package redact_test
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -156,7 +157,7 @@ func TestTree(t *testing.T) {
 	}
 }
 
-// TestTwins uses two spans that share an ID and are identical after redaction. They must remain two spans,
+// TestTwins uses log records that share an ID and are identical after redaction. They must remain apart,
 // even when the trace is reassembled elsewhere.
 func TestTwins(t *testing.T) {
 	td := ptrace.NewTraces()
@@ -165,7 +166,11 @@ func TestTwins(t *testing.T) {
 		rs.Resource().Attributes().PutStr("service.name", "s")
 		s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
 		s.SetTraceID(pcommon.TraceID{15: 1})
-		s.SetSpanID(pcommon.SpanID{7: 1})
+		id := pcommon.SpanID{3: 1}
+		binary.BigEndian.PutUint32(id[4:], uint32(trace.RecordHash(trace.ID(s.TraceID()), trace.SpanID{}, 0)))
+		s.SetSpanID(id)
+		s.SetName("log")
+		s.SetKind(ptrace.SpanKindInternal)
 		s.Attributes().PutStr("secret", fmt.Sprint("secret", i))
 	}
 	b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)

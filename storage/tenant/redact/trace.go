@@ -48,7 +48,7 @@ type writer struct {
 	steps storage.CancelCheck
 }
 
-// distinctField is a field number that OTLP does not define. Different spans that share an ID may be
+// distinctField is a field number that OTLP does not define. Different log records that share an ID may be
 // identical after redaction. This field keeps them from being removed as duplicates, in this process and
 // in others.
 const distinctField protowire.Number = 100_000

@@ -21,12 +21,16 @@ type Tree struct {
 	// For each position, Order holds the span's number, Parent holds 1 + the position of its parent or 0,
 	// and Subtree holds the size of its subtree. They are valid until the next Reset.
 	Order, Parent, Subtree []uint32
+	// Rivals has the groups of spans that have the same ID and start, but differ. The tree has them all. The caller
+	// must find out whether they are copies of one span (trace.Copies).
+	Rivals [][]uint32
 
 	simple        spanTree
 	link          trace.Linker
 	distinctSpans []uint32 // on the slow path, the spans without duplicates
 	nodes         []trace.Node
 	ids           map[uint32][32]byte // identities, by span
+	omitted       map[uint32]bool
 }
 
 // TreeSpans supplies the details that Build needs only for the rare traces in which spans share an ID or
@@ -46,6 +50,15 @@ func (t *Tree) Reset(n int) {
 		t.simple.factor = rand.Uint64() | 1
 	}
 	t.simple.reset(n)
+	t.Rivals, t.omitted = nil, nil
+}
+
+// Omit leaves out span i, whose ID another span must have too.
+func (t *Tree) Omit(i uint32) {
+	if t.omitted == nil {
+		t.omitted = map[uint32]bool{}
+	}
+	t.omitted[i] = true
 }
 
 // Span sets the fields of span i.
@@ -117,7 +130,9 @@ func (t *Tree) Distinct(spans TreeSpans) []uint32 {
 	clear(t.ids)
 	all, list := t.simple.spans, t.distinctSpans[:0]
 	for i := range all {
-		list = append(list, uint32(i))
+		if !t.omitted[uint32(i)] {
+			list = append(list, uint32(i))
+		}
 	}
 	// Zipkin client and server spans share IDs, but rarely start times.
 	compare := func(a, b uint32) int {
@@ -134,6 +149,9 @@ func (t *Tree) Distinct(spans TreeSpans) []uint32 {
 		}
 		if len(kept) > at+1 {
 			kept = kept[:at+len(t.firstOfEach(spans, kept[at:]))]
+		}
+		if len(kept) > at+1 {
+			t.Rivals = append(t.Rivals, slices.Clone(kept[at:]))
 		}
 	}
 	slices.Sort(kept)

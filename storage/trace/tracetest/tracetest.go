@@ -18,6 +18,8 @@ type Config struct {
 	Now    uint64 // about when spans start, in ns
 	// Distinct: no two spans have the same ID.
 	Distinct bool
+	// Copies: many spans have the trace, ID, kind and start of an earlier one. Otherwise none has.
+	Copies bool
 }
 
 // Generator makes requests. Spans of all requests share trace and span IDs, so
@@ -27,11 +29,34 @@ type Generator struct {
 	cfg    Config
 	traces [][]byte // as the client sends them: 8 or 16 bytes
 	spans  int      // how many there are, if they are distinct
+	made   []sameSpan
+	isMade map[sameSpan]bool
+}
+
+// sameSpan is what the copies of a span agree in, apart from their service.
+type sameSpan struct {
+	trace int
+	id    string
+	start uint64
+	kind  int // -1: none
+}
+
+// place returns the fields of the next span, given random ones.
+func (g *Generator) place(s sameSpan) sameSpan {
+	if g.cfg.Copies && len(g.made) > 0 && g.oneIn(2) {
+		return g.made[g.rng.IntN(len(g.made))]
+	}
+	key := s
+	for key.kind = max(key.kind, 0); g.isMade[key]; key.start = s.start {
+		s.start = g.cfg.Now + uint64(len(g.made)) + s.start%1e9
+	}
+	g.made, g.isMade[key] = append(g.made, s), true
+	return s
 }
 
 // New returns a generator. The same rng and Config make the same bytes.
 func New(rng *rand.Rand, cfg Config) *Generator {
-	g := &Generator{rng: rng, cfg: cfg}
+	g := &Generator{rng: rng, cfg: cfg, isMade: map[sameSpan]bool{}}
 	for range max(cfg.Traces, 1) {
 		id := make([]byte, 16)
 		switch rng.IntN(4) {
@@ -188,10 +213,8 @@ func (g *Generator) span() []byte {
 	case 1:
 		end = 0
 	}
-	parts := [][]byte{
-		bytesField(nil, 1, g.traces[g.rng.IntN(len(g.traces))]),
-		bytesField(nil, 2, g.spanID()),
-	}
+	own := sameSpan{g.rng.IntN(len(g.traces)), string(g.spanID()), start, -1}
+	parts := make([][]byte, 2) // the IDs come first
 	add := func(p []byte) { parts = append(parts, p) }
 	if g.oneIn(4) {
 		add(bytesField(nil, 3, g.pick("a=b", "vendor=x,other=y", "")))
@@ -207,9 +230,17 @@ func (g *Generator) span() []byte {
 		add(bytesField(nil, 5, g.pick("get", "put", "", "näme", "\xff\xfe")))
 	}
 	if !g.oneIn(4) {
-		add(varintField(nil, 6, uint64(g.rng.IntN(7))))
+		own.kind = g.rng.IntN(7)
 	}
-	add(fixed64Field(nil, 7, start))
+	own = g.place(own)
+	parts[0], parts[1] = bytesField(nil, 1, g.traces[own.trace]), bytesField(nil, 2, []byte(own.id))
+	if own.kind >= 0 {
+		add(varintField(nil, 6, uint64(own.kind)))
+	}
+	if end != 0 {
+		end += own.start - start
+	}
+	add(fixed64Field(nil, 7, own.start))
 	add(fixed64Field(nil, 8, end))
 	for _, kv := range g.keyValues(6) {
 		add(bytesField(nil, 9, kv))

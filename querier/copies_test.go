@@ -1,0 +1,131 @@
+package querier_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// inCopies returns what a sender makes of some spans that reports a third of them more than once. The copies merge into
+// the given spans: the last one lacks some values, which an earlier copy has, and overrules the others.
+func inCopies(rng *rand.Rand, spans []*oSpan) (sent []*oSpan) {
+	for _, s := range spans {
+		if rng.IntN(3) > 0 {
+			sent = append(sent, s)
+			continue
+		}
+		last, early := *s, *s
+		n := rng.IntN(len(s.attrs) + 1)
+		last.attrs, early.attrs = s.attrs[:n], slices.Clone(s.attrs[n:])
+		isShorter := s.end > s.start && rng.IntN(2) == 0
+		if isShorter {
+			early.end = pick(rng, 0, s.start, s.end-1)
+			for _, a := range last.attrs {
+				early.attrs = append(early.attrs, oAttr{a.key, "x"})
+			}
+		}
+		if s.name == "" || rng.IntN(3) == 0 {
+			last.name = ""
+		} else if isShorter {
+			early.name = pick(rng, "get", "put")
+		}
+		if s.status != 0 && isShorter {
+			early.status, early.message = rng.IntN(3), ""
+		}
+		if rng.IntN(2) == 0 {
+			last.event, last.resource, last.parent = nil, nil, [8]byte{}
+		}
+		sent, s.otherNames = append(sent, &last, &early), []string{last.name, early.name}
+	}
+	return sent
+}
+
+// TestCopiesInEveryPlace sends jobs when they start, when they end, and once more with only a late attribute.
+func TestCopiesInEveryPlace(t *testing.T) {
+	const jobs = 20
+	var pushes [3][]*oSpan
+	for n := range jobs {
+		at := base + uint64(n)*1e9
+		job := oSpan{trace: [16]byte{0: byte(12 * n), 15: 1}, id: [8]byte{1}, service: "jobs", kind: int(ptrace.SpanKindServer), start: at}
+		started, ended, late, step := job, job, job, job
+		started.name, started.attrs = "starting", []oAttr{{"queue", "slow"}}
+		ended.name, ended.end, ended.status = "export", at+30e9, 2*(n%2)
+		late.attrs = []oAttr{{"user", fmt.Sprint("u", n%4)}}
+		step.id, step.parent, step.name, step.kind = [8]byte{2}, job.id, "step", int(ptrace.SpanKindInternal)
+		pushes[0], pushes[1], pushes[2] = append(pushes[0], &started, &step), append(pushes[1], &ended), append(pushes[2], &late)
+	}
+	for _, place := range []string{"one head", "three heads", "blocks and a head", "three blocks", "merged"} {
+		rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
+		var live sets
+		for n, spans := range pushes {
+			switch set := setOf(t, encode(t, spans)); {
+			case place == "one head":
+				live = sets{setOf(t, encode(t, slices.Concat(pushes[:]...)))}
+			case place == "three heads", place == "blocks and a head" && n == 2:
+				live = append(live, set)
+			default:
+				blocks.write(t, rng, set)
+			}
+		}
+		for range 10 {
+			if place == "merged" {
+				blocks.merge(t, rng)
+			}
+		}
+		t.Run(place, func(t *testing.T) { checkJobs(t, newQuerier(live, blocks), jobs) })
+	}
+}
+
+func checkJobs(t *testing.T, q anyQuerier, jobs int) {
+	ctx := t.Context()
+	for filter, want := range map[string]int{
+		`{ kind = server }`: jobs, `{ name = "starting" }`: 0, `{ kind = server && duration < 1s }`: 0, `{ span.queue = "slow" && duration = 30s }`: jobs,
+		`{ span.queue = "slow" && span.user = "u1" }`: jobs / 4, `{ span.user != nil && status = error } > { name = "step" }`: jobs / 2,
+	} {
+		found, err := q.SearchTraceQL(ctx, tenant.Single, &traceql.SearchRequest{Query: parse(t, filter), Limit: 100, SpansPerSpanset: 3})
+		if err != nil || len(found.Traces) != want {
+			t.Errorf("%s finds %+v, %v; want %d traces", filter, found, err, want)
+		}
+		m, err := q.QueryMetrics(ctx, tenant.Single, &traceql.MetricsRequest{Query: parse(t, filter+" | count_over_time()"), Start: base - 1, End: base + uint64(time.Hour), Instant: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := len(m.Series) > 0; got && m.Series[0].Points[0].Value != float64(want) || !got && want > 0 {
+			t.Errorf("%s counts %+v, want %d", filter, m.Series, want)
+		}
+	}
+	for query, want := range map[*storage.Query]int{{Operation: "starting"}: 0, {Operation: "export", Tags: []storage.Tag{{Key: "user", Value: "u1"}}}: jobs / 4} {
+		if found, _, err := q.Search(ctx, tenant.Single, query, 100); err != nil || len(found) != want {
+			t.Errorf("%+v finds %d traces, %v; want %d", query, len(found), err, want)
+		}
+	}
+	a, err := q.Rollups(ctx, tenant.Single, &rollups.Request{From: rollups.Of(minutesBegin), To: rollups.Of(minutesBegin) + 60, Step: 60, By: rollups.ByName})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := ""
+	for _, s := range a.Series {
+		got += fmt.Sprintln(s.Name, s.Total().Calls, s.Total().Errors)
+	}
+	if want := fmt.Sprintf("export %d %d\nstep %d 0\n", jobs, jobs/2, jobs); got != want {
+		t.Errorf("the operations are\n%swant\n%s", got, want)
+	}
+	tr, _, err := q.Trace(ctx, tenant.Single, trace.ID{15: 1}, storage.TimeRange{})
+	if err != nil || len(tr.Spans) != 2 {
+		t.Fatalf("%+v, %v", tr, err)
+	}
+	job := trace.Decode(tr).ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
+	if got := fmt.Sprint(job.Name(), job.Attributes().AsRaw()); got != "exportmap[queue:slow user:u0]" {
+		t.Errorf("the trace has %s", got)
+	}
+}

@@ -1,0 +1,224 @@
+package trace
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/clewtrace/clew/internal/protofield"
+)
+
+// MergeCopies returns the span that counts for those copies of a list that group names. same has the ones among them
+// that equal it by Identity, and can stand for it.
+//
+// The result has every field and attribute that any copy has, in the span, its resource and its scope. Where copies
+// differ, the one that ends last counts, and among those the value with the greater canonical form. It has the events
+// and links of all copies, each as often as one copy has it, and the events in the order of their times.
+//
+// Copies of different namespaces give a span with all of them in one text, separated by commas. No restricted user has
+// that namespace, so none can read a hidden span by sending a copy of it.
+//
+// The result depends only on the set of copies, even if some of them were merged before. For that it records the
+// duration of each copy that it has taken a value from, if that is shorter than its own (borrowedField).
+func MergeCopies(list []Encoded, group []int) (merged Encoded, same []int, err error) {
+	ids := make([][32]byte, len(group))
+	for k, i := range group {
+		if ids[k], err = Identity(list[i].Resource, list[i].Scope, list[i].Span); err != nil {
+			return merged, nil, err
+		}
+	}
+	if !slices.ContainsFunc(ids, func(id [32]byte) bool { return id != ids[0] }) {
+		return list[group[0]], group, nil
+	}
+	m := copyMerger{borrowed: map[uint64]int64{}}
+	var resources, scopes, spans [][]byte
+	for _, i := range group {
+		if err := m.add(list[i].Span); err != nil {
+			return merged, nil, err
+		}
+		resources, scopes, spans = append(resources, list[i].Resource), append(scopes, list[i].Scope), append(spans, list[i].Span)
+	}
+	m.namespaces = namespacesOf(resources)
+	merged = Encoded{m.merge(resourceSpansMessage, resources), m.merge(scopeSpansMessage, scopes), m.merge(spanMessage, spans)}
+	merged.Span = m.appendBorrowed(merged.Span)
+	id, err := Identity(merged.Resource, merged.Scope, merged.Span)
+	for k, i := range group {
+		if ids[k] == id {
+			same = append(same, i)
+		}
+	}
+	return merged, same, err
+}
+
+// borrowedField is a field of merged spans that OTLP does not know. storage/FORMAT.md specifies it.
+const borrowedField, borrowedEntryBytes = 2026, 16
+
+// copyMerger merges the messages of some copies.
+type copyMerger struct {
+	copies   []mergedCopy
+	duration int64            // the longest
+	borrowed map[uint64]int64 // of the result; see mergedCopy
+	// namespaces is the attribute of the result's resource, or nil if no copy has a namespace.
+	namespaces []byte
+}
+
+func namespacesOf(resources [][]byte) (attribute []byte) {
+	var all []string
+	for _, r := range resources {
+		if text := ResourceText(r, namespaceKey); text != "" {
+			all = append(all, strings.Split(text, ",")...)
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	slices.Sort(all)
+	value := appendMessageField(nil, 1, []byte(strings.Join(slices.Compact(all), ",")))
+	return appendMessageField(nil, 1, appendMessageField(appendMessageField(nil, 1, []byte(namespaceKey)), 2, value))
+}
+
+// mergedCopy says how recent the values of a copy are.
+type mergedCopy struct {
+	duration int64
+	// borrowed has, by the hash of its place, the duration of each value that is from a shorter copy.
+	borrowed map[uint64]int64
+}
+
+func (m *copyMerger) add(span []byte) error {
+	var p pendingSpan
+	if err := p.read(span); err != nil {
+		return err
+	}
+	c := mergedCopy{p.lasted(), map[uint64]int64{}}
+	EachOccurrence(span, borrowedField, func(b []byte) {
+		for ; len(b) >= borrowedEntryBytes; b = b[borrowedEntryBytes:] {
+			c.borrowed[binary.LittleEndian.Uint64(b)] = int64(min(binary.LittleEndian.Uint64(b[8:]), uint64(c.duration)))
+		}
+	})
+	m.copies, m.duration = append(m.copies, c), max(m.duration, c.duration)
+	return nil
+}
+
+func (m *copyMerger) appendBorrowed(span []byte) []byte {
+	if len(m.borrowed) == 0 {
+		return span
+	}
+	var entries []byte
+	for _, hash := range slices.Sorted(maps.Keys(m.borrowed)) {
+		entries = binary.LittleEndian.AppendUint64(entries, hash)
+		entries = binary.LittleEndian.AppendUint64(entries, uint64(m.borrowed[hash]))
+	}
+	return protofield.AppendBytes(span, borrowedField, entries)
+}
+
+// place is the part of a message that one copy decides: a field, or the attributes with one key. For lists and unknown
+// fields, it is all elements with one canonical form.
+type place struct {
+	num uint32 // unknownField for all unknown fields
+	key string
+}
+
+const unknownField = maxField + 1
+
+func (p place) compare(o place) int {
+	return cmp.Or(cmp.Compare(p.num, o.num), cmp.Compare(p.key, o.key))
+}
+
+func (p place) hash(in *message) uint64 {
+	return xxhash.Sum64(append(append([]byte(in.name), byte(p.num)), p.key...))
+}
+
+// placed is what one copy has in a place.
+type placed struct {
+	fields []byte
+	// rank decides between copies. It is a duration, or for the elements of a list their number.
+	rank      int64
+	canonical []byte
+}
+
+// isAfter reports whether v takes the place of o. Of two encodings of one value, the smaller stands.
+func (v *placed) isAfter(o *placed) bool {
+	return cmp.Or(cmp.Compare(v.rank, o.rank), bytes.Compare(v.canonical, o.canonical), bytes.Compare(o.fields, v.fields)) > 0
+}
+
+// merge merges one message of each copy.
+func (m *copyMerger) merge(of *message, messages [][]byte) (out []byte) {
+	best := map[place]*placed{}
+	if num := slices.Index(of.kinds[:], single); num >= 0 { // the resource, the scope or the status
+		inner := make([][]byte, len(messages))
+		for n, b := range messages {
+			EachOccurrence(b, uint32(num), func(data []byte) { inner[n] = append(inner[n], data...) })
+		}
+		best[place{num: uint32(num)}] = &placed{fields: appendMessageField(nil, byte(num), m.merge(of.subs[num], inner)), rank: m.duration}
+	}
+	for n, b := range messages {
+		for at, v := range placesOf(of, b) {
+			if !of.isList(at) {
+				v.rank = m.copies[n].durationOf(at.hash(of))
+			}
+			v.canonical, _ = canonical(nil, v.fields, of, 0) // the fields were read before
+			if len(v.canonical) > 0 && (best[at] == nil || v.isAfter(best[at])) {
+				best[at] = v
+			}
+		}
+	}
+	if of == resourceMessage && m.namespaces != nil {
+		best[place{1, namespaceKey}] = &placed{fields: m.namespaces, rank: m.duration}
+	}
+	for _, at := range slices.SortedFunc(maps.Keys(best), place.compare) {
+		v := best[at]
+		out = append(out, v.fields...)
+		if !of.isList(at) && v.rank < m.duration {
+			m.borrowed[at.hash(of)] = v.rank
+		}
+	}
+	return out
+}
+
+func (c *mergedCopy) durationOf(place uint64) int64 {
+	if d, ok := c.borrowed[place]; ok {
+		return d
+	}
+	return c.duration
+}
+
+func (m *message) isList(at place) bool { return at.num == unknownField || m.kinds[at.num] == list }
+
+// placesOf divides a message into its places, up to where it is damaged. The rank of each is its number of fields. It
+// leaves out the resource, the scope, the status and borrowedField.
+func placesOf(of *message, b []byte) map[place]*placed {
+	out := map[place]*placed{}
+	for i := 0; i < len(b); {
+		f, next := NextField(b, i)
+		if next < 0 {
+			break
+		}
+		field, at, kind := b[i:next], place{num: f.Num}, unknown
+		i = next
+		if f.Num <= maxField {
+			kind = of.kinds[f.Num]
+		}
+		switch {
+		case kind == skipped, of == spanMessage && f.Num == borrowedField:
+			continue
+		case kind == unknown || f.Wire != wireOf[kind]:
+			at = place{unknownField, string(field)}
+		case kind == single:
+			continue
+		case kind == multiset:
+			at.key = string(keyOf(f.Data))
+		case kind == list: // the canonical form of an event begins with its time
+			at.key = string(appendMessage(nil, f.Data, of.subs[f.Num], 0))
+		}
+		if out[at] == nil {
+			out[at] = new(placed)
+		}
+		out[at].fields, out[at].rank = append(out[at].fields, field...), out[at].rank+1
+	}
+	return out
+}
