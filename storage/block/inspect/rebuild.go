@@ -51,10 +51,11 @@ func RebuildIndex(ctx context.Context, objects object.Objects, meta *meta.Meta) 
 	return asWritten(index.WithRemoved(sections, removed), meta), nil
 }
 
-// asWritten returns an index object. It has no SectionMapValues if the block's checksum shows that the original had none.
+// asWritten returns an index object. It has no SectionMapValues if the block's size and checksum show that the original had
+// none. An empty section does not change the checksum, because the header ends with its own.
 func asWritten(sections []index.Packed, m *meta.Meta) []byte {
 	earlier := index.Append(nil, slices.DeleteFunc(slices.Clone(sections), func(s index.Packed) bool { return s.ID == index.SectionMapValues }))
-	if o, _ := m.Object(object.Index); o.CRC == crc32.Checksum(earlier, object.Castagnoli) {
+	if o, _ := m.Object(object.Index); o.Size == uint64(len(earlier)) && o.CRC == crc32.Checksum(earlier, object.Castagnoli) {
 		return earlier
 	}
 	return index.Append(nil, sections)
