@@ -72,8 +72,8 @@ func (l *lab) build(id tenant.ID, requests int) (manifest.Add, map[[32]byte]int)
 }
 
 func (l *lab) randomRequests(n int) (out [][]byte) {
-	now := uint64(l.now.UnixNano())
-	gen := tracetest.New(rand.New(rand.NewPCG(l.rng.Uint64N(50), 1)), tracetest.Config{Traces: 20, Now: now - now%uint64(time.Hour)})
+	hour := l.now.Truncate(time.Hour)
+	gen := tracetest.New(rand.New(rand.NewPCG(l.rng.Uint64N(50), 1)), tracetest.Config{Traces: 20, Now: uint64(hour.UnixNano()), Margin: uint64(hour.Unix())})
 	for range n {
 		out = append(out, slices.Clone(gen.Request()))
 	}

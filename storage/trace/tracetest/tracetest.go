@@ -20,6 +20,9 @@ type Config struct {
 	Distinct bool
 	// Copies: many spans have the trace, ID, kind and start of an earlier one. Otherwise none has.
 	Copies bool
+	// Margin keeps the smallest and the largest times so far from the ends of what fits. Generators with one seed and
+	// different values of Now need different margins, or their spans at these times are copies.
+	Margin uint64
 }
 
 // Generator makes requests. Spans of all requests share trace and span IDs, so
@@ -193,9 +196,9 @@ func (g *Generator) anySpanID() []byte {
 func (g *Generator) time() uint64 {
 	switch g.rng.IntN(24) {
 	case 0:
-		return 0
+		return g.cfg.Margin
 	case 1:
-		return math.MaxUint64 - uint64(g.rng.IntN(3))
+		return math.MaxUint64 - g.cfg.Margin - uint64(g.rng.IntN(3))
 	case 2:
 		return g.cfg.Now + 90*365*24*3600*1e9 // also far ahead of the real clock
 	case 3:
