@@ -76,8 +76,13 @@ func (f *fleet) longProbes(daysBefore int) (probes []probe) {
 	text := pick(rng, `{ }`, `{ status = error }`, `{ resource.service.name = "a" }`) + pick(rng, ` | rate() by (name)`, ` | count_over_time() by (resource.service.name, kind)`,
 		` | quantile_over_time(duration, 0.5)`, ` | quantile_over_time(duration, 0.9) by (name)`, ` | histogram_over_time(duration)`)
 	from, step, steps := longRange(rng, daysBefore)
-	return append(probes, f.metricsProbe(&traceql.MetricsRequest{Query: parse(f.t, text+pick(rng, "", extrapolate)), Start: uint64(from.UnixNano()),
-		End: uint64(from.Add(time.Duration(steps) * step).UnixNano()), Step: uint64(step), Instant: step%time.Hour != 0 || rng.IntN(4) == 0, Explain: true}))
+	req := &traceql.MetricsRequest{Query: parse(f.t, text+pick(rng, "", extrapolate)), Start: uint64(from.UnixNano()),
+		End: uint64(from.Add(time.Duration(steps) * step).UnixNano()), Step: uint64(step), Instant: step%time.Hour != 0 || rng.IntN(4) == 0, Explain: true}
+	if req.Instant { // its ends may divide minutes
+		req.Start -= pick[uint64](rng, 0, 1, 20e9)
+		req.End -= pick[uint64](rng, 0, 1, 20e9)
+	}
+	return append(probes, f.metricsProbe(req))
 }
 
 // fleetOfDays returns a fleet whose spans cover the three days before minutesBegin. Some come days late, and some

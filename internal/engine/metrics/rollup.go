@@ -20,10 +20,16 @@ import (
 // nanosPerMinute is the step of a rollup.
 const nanosPerMinute = 60e9
 
+// minDividingRange is the shortest range that rollups answer although it divides minutes. In a shorter one, most
+// sources would be scanned after their rollups had been read in vain.
+const minDividingRange = 15 * nanosPerMinute
+
 // fitsRollups reports whether the rollups of a block can answer the query, apart from
-// exemplars. The result is then the same as from the spans.
+// exemplars. The result is then the same as from the spans. An instant query divides at most two minutes, so only
+// the sources with spans in those must be scanned.
 func (q *metricsQuery) fitsRollups() bool {
-	return q.inWholeMinutes() && q.hasRollupFields()
+	isLongInstant := q.request.Instant && q.steps.Step >= minDividingRange
+	return (q.inWholeMinutes() || isLongInstant) && q.hasRollupFields()
 }
 
 func (q *metricsQuery) inWholeMinutes() bool {
@@ -128,7 +134,7 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (
 		stored.Series = stored.In(m.RollupView())
 	}
 	b := m.rollupRows(stored.Series)
-	if slices.ContainsFunc(b.list, func(r rollupRow) bool { return r.State&rollups.Unusual != 0 }) {
+	if slices.ContainsFunc(b.list, func(r rollupRow) bool { return r.divided || r.State&rollups.Unusual != 0 }) {
 		return false, nil
 	}
 	_, err = m.observeRollup(ctx, b)

@@ -86,6 +86,41 @@ func TestRollups(t *testing.T) {
 	}
 }
 
+// TestInstantQueryScansOnlyItsEnds gives a block of half an hour to instant queries whose ends divide minutes.
+func TestInstantQueryScansOnlyItsEnds(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	part := countedBlock(t, rng)
+	for byRollup := map[bool]int{}; byRollup[true] < 20 || byRollup[false] < 20; {
+		query := "{} | " + pickOf(rng, "rate()", "count_over_time()", "quantile_over_time(duration, .9)", "histogram_over_time(duration)") +
+			pickOf(rng, "", " by (name)") + pickOf(rng, "", extrapolate)
+		within := func() uint64 { return pickOf(rng, 0, 1, 60e9-1, rng.Uint64N(60e9)) }
+		start := enginetest.Hour - 600e9 + rng.Uint64N(15)*60e9 + within()
+		end := enginetest.Hour + (21+rng.Uint64N(20))*60e9 + within()
+		m := metricsOf(t, query, func(r *traceql.MetricsRequest) { r.Instant, r.Start, r.End = true, start, end })
+		if plan.ReadsSpans(m.Needs(), plan.DefaultRules()) {
+			t.Fatalf("%s in %+v is not answered by minutes", query, m.Steps())
+		}
+		stored, _, err := part.(rollups.Block).Rollup(derivedtest.Context(t), rollups.Operations, m.RollupView())
+		if err != nil {
+			t.Fatal(err)
+		}
+		fork := m.Fork()
+		ok, err := fork.ObserveRollup(derivedtest.Context(t), stored)
+		isBetweenEnds := start < enginetest.Hour-60e9 && end > enginetest.Hour+1800e9
+		if err != nil || isBetweenEnds && !ok {
+			t.Fatalf("%s in %+v: %t, %v", query, m.Steps(), ok, err)
+		}
+		byRollup[ok]++
+		var scanned []storage.Batch
+		if !ok {
+			scanned = enginetest.BatchesOf(t, part)
+		}
+		if got, want := text(answerOf(t, fork, scanned...)), text(answerOf(t, m.Fork(), enginetest.BatchesOf(t, part)...)); got != want {
+			t.Fatalf("%s in %+v\ncounts give\n%s\nand spans\n%s", query, m.Steps(), got, want)
+		}
+	}
+}
+
 // TestNotByRollups has queries that rollups cannot answer.
 func TestNotByRollups(t *testing.T) {
 	minutes := func(r *traceql.MetricsRequest) { r.End, r.Step = enginetest.Hour+600e9, 60e9 }
