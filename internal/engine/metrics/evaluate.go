@@ -72,12 +72,20 @@ func isGrouped(x traceql.MetricsExpr) bool {
 	return false
 }
 
+// addsUp reports whether the sum of an expression's points means something. That of maxima, quantiles or ratios says
+// mostly how often a group has spans.
+func addsUp(x traceql.MetricsExpr) bool {
+	p, ok := x.(*traceql.MetricsPipeline)
+	return ok && !slices.Contains([]traceql.MetricsFunc{traceql.MinOverTime, traceql.MaxOverTime, traceql.AvgOverTime, traceql.QuantileOverTime}, p.Func)
+}
+
 func (e *evaluation) beginStep() {
 	const minBytes = 1 << 20
 	limits := timeseries.Limits{Bytes: max(e.query.maxBytes*3/2, minBytes)}
 	if len(e.steps) == 1 {
 		limits.Series = e.query.maxSeries
 		limits.After = e.query.after
+		limits.ByPeak = !addsUp(e.steps[0])
 	}
 	e.collector = timeseries.NewCollector(stagesOf(e.steps[0]), e.query.steps.Points, limits)
 }

@@ -255,6 +255,31 @@ func TestPageHasImportantSeries(t *testing.T) {
 	}
 }
 
+// TestPageFollowsTheMeasure has room for one of two groups: a steady one, and one with a single slow span.
+func TestPageFollowsTheMeasure(t *testing.T) {
+	spans := []enginetest.Span{{ID: 1, Name: "rare", At: enginetest.At(time.Second), Takes: 4 * time.Second}}
+	for i := range 30 {
+		spans = append(spans, enginetest.Span{ID: byte(i + 2), Name: "steady", At: enginetest.At(time.Duration(i+1) * time.Second), Takes: 200 * time.Millisecond})
+	}
+	for query, want := range map[string]string{
+		`{} | max_over_time(duration) by (name)`:                                        "rare",
+		`{} | avg_over_time(duration) by (name)`:                                        "rare",
+		`{} | quantile_over_time(duration, .95) by (name)`:                              "rare",
+		`({} | sum_over_time(duration) by (name)) / ({} | count_over_time() by (name))`: "rare",
+		`{} | min_over_time(duration) by (name) | bottomk(2)`:                           "steady",
+		`{} | sum_over_time(duration) by (name)`:                                        "steady",
+	} {
+		m := metricsOf(t, query, func(r *traceql.MetricsRequest) { r.End, r.Step, r.MaxSeries = enginetest.Hour+40e9, 1e9, 1 })
+		if err := m.Observe(derivedtest.Context(t), enginetest.BatchOf(t, spans), nil); err != nil {
+			t.Fatal(err)
+		}
+		a, err := m.Answer(derivedtest.Context(t))
+		if err != nil || len(a.Series) != 1 || a.Series[0].Labels[0].Value.S != want {
+			t.Errorf("%s: %+v, %v; want %s", query, a, err, want)
+		}
+	}
+}
+
 // TestTooMuchToCount expects an error if the request is not counted in passes, if the query has no
 // by(), or if even one group is too large.
 func TestTooMuchToCount(t *testing.T) {

@@ -16,6 +16,8 @@ type Limits struct {
 	Series int                // on a page
 	After  *traceql.SeriesKey // the end of the previous page
 	Bytes  int64              // for each ranking, and for the page and those before it
+	// ByPeak says that the points of a series do not add up, so it is as large as its highest one.
+	ByPeak bool
 }
 
 // needed returns how many of the most important series a page needs.
@@ -44,7 +46,7 @@ func NewCollector(stages []traceql.SecondStage, points int, l Limits) *Collector
 	if l.Bytes == 0 {
 		l.Bytes = math.MaxInt64
 	}
-	k := &Collector{stages: stages, rankings: make([]*ranking, len(stages)), limits: l, result: selection{n: l.needed()}}
+	k := &Collector{stages: stages, rankings: make([]*ranking, len(stages)), limits: l, result: selection{n: l.needed(), byPeak: l.ByPeak}}
 	for i := range stages {
 		if stages[i].Func != traceql.KeepPoints {
 			k.rankings[i] = newRanking(&stages[i], points)

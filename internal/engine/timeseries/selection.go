@@ -16,6 +16,7 @@ import (
 type selection struct {
 	n        int
 	smallest bool // small values are the important ones
+	byPeak   bool // see Limits
 	list     []selected
 	bytes    int64
 	all      int // the number of series, kept or not
@@ -31,7 +32,7 @@ type selected struct {
 
 // weight is what makes a series important.
 type weight struct {
-	size  float64 // the sum of the absolute values
+	size  float64 // the sum of the absolute values, or the most important of them
 	spans float64
 }
 
@@ -46,9 +47,17 @@ func (s *selection) add(c *Candidate) {
 	w := weight{spans: c.Spans}
 	points := 0
 	for _, v := range c.Values {
-		if v == v {
-			w.size += math.Abs(v)
-			points++
+		if v != v {
+			continue
+		}
+		points++
+		switch size := math.Abs(v); {
+		case !s.byPeak || points == 1:
+			w.size += size
+		case s.smallest:
+			w.size = min(w.size, size)
+		default:
+			w.size = max(w.size, size)
 		}
 	}
 	switch {
