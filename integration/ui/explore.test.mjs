@@ -227,6 +227,41 @@ test('a metrics query is a chart', async (t) => {
   assert.equal(param(page, 'q'), '{ } | rate() by (resource.service.name)');
 });
 
+test('any range is counted exactly, up to now, and a chart has the slowest group', async (t) => {
+  const now = Date.now();
+  const span = (name, start, ms, values) => ({
+    traceId: (++sent).toString(16).padStart(32, '0'), spanId: '0000000000000001', name, startTimeUnixNano: `${start}000000`, endTimeUnixNano: `${start + ms}000000`,
+    attributes: Object.entries(values).map(([key, v]) => ({ key, value: typeof v === 'number' ? { intValue: String(v) } : { stringValue: v } })),
+  });
+  const many = (n, one) => Array.from({ length: n }, (_, i) => one(i));
+  const minute = Math.floor(now / 60e3) * 60e3 - 40 * 60e3;
+  const spans = [
+    ...many(10, (i) => span('visit', now - 86400e3 + 120e3, 5, { user: `early-${i}` })), ...many(50, (i) => span('visit', now, 5, { user: `late-${i}` })),
+    span('visit', now - 86400e3 - 1000, 5, { user: 'too early' }),
+    ...many(1500, (i) => span('tick', minute + i * 1000, 200, { customer: `c-${i % 14}`, code: i % 2 ? 200 : '200' })),
+    ...many(2, () => span('tick', minute - 60e3, 4000, { customer: 'slow' })),
+  ];
+  await clew.push({ resourceSpans: [{ resource: { attributes: [{ key: 'service.name', value: { stringValue: 'clock' } }] }, scopeSpans: [{ spans }] }] });
+  const page = await open(t, { q: '{ name = "visit" } | count_distinct_over_time(span.user)', lookback: '24h' });
+  const rows = async (query, panel) => {
+    await page.goto(address(query));
+    await page.locator(`.explore-${panel} tbody`).waitFor();
+    return texts(page, `.explore-${panel} tbody tr`);
+  };
+  assert.match((await texts(page, '.explore-metrics tbody tr'))[0], / 50 60$/);
+  assert.match((await rows({ q: '{ name = "visit" } | count_over_time()', lookback: '7d' }, 'metrics'))[0], /^count_over_time 0 [\d.]+ 50$/);
+  assert.match((await rows({ q: '{ name = "visit" }', lookback: '7d', by: 'name' }, 'groups'))[0], /^visit 61 0 /);
+
+  const fixed = { start: (minute + 7000) * 1000, end: (minute + 1327e3) * 1000 };
+  assert.deepEqual((await rows({ q: '{ name = "tick" }', by: 'span.code', ...fixed }, 'groups')).map((r) => r.split(' 660 ')[0]).sort(), ['"200"', '200']);
+  await counted(page, /^1\s320 spans, all counted$/);
+
+  assert.match((await rows({ q: '{ name = "tick" } | max_over_time(duration) by (span.customer)' }, 'metrics'))[0], /^slow 4 s /);
+  assert.match((await rows({ q: '{ name = "tick" } | quantile_over_time(duration, 0.95) by (span.customer)' }, 'metrics'))[0], /^slow · p95 ≈[34][.\d]* s /);
+  await page.goto(address({ q: '{ name = "tick" } | avg_over_time(span.customer)' }));
+  await page.getByText('No matching span in this time range has a number in span.customer.').waitFor();
+});
+
 test('nothing, then live; failed, loading, incomplete', async (t) => {
   const page = await open(t, { q: '{ name = "fresh" }' }, {}, /status of 503/);
   await page.getByText('No span matches.').waitFor();

@@ -1,7 +1,9 @@
 import type { Answer } from './http';
-import { getSeries, getTotals, labelText, lacksOf, valueText, type Series, type WireValue } from './span-metrics';
+import { getSeries, getTotals, labelText, lacksOf } from './span-metrics';
 import { failureLabel, weighted, type Counting } from './totals';
-import { sum, type Columns } from '../model/heatmap';
+import type { Columns } from '../model/columns';
+import { sum } from '../model/heatmap';
+import { textAmong, valueText, type Series, type WireValue } from '../model/series';
 import { quote, spanset } from '../model/traceql';
 import { isDuration, isKeyword, narrow } from '../model/traceql-query';
 
@@ -22,6 +24,8 @@ export interface Group {
 
 export interface Groups {
   groups: Group[];
+  /** The time that was counted. */
+  columns: Columns;
   /** True if less frequent values were omitted. */
   more: boolean;
   cut: string;
@@ -65,11 +69,11 @@ export async function getGroups(spans: string, field: string, c: Columns, counti
       return fitting.length === 1 && fitting[0].values[0] !== null ? fitting[0].values[0] * 1e9 : null;
     };
     return {
-      value: v ? valueText(v) : null, condition: conditionOf(field, v), p50: quantile('0.5'), p95: quantile('0.95'),
+      value: v ? textAmong(v, found) : null, condition: conditionOf(field, v), p50: quantile('0.5'), p95: quantile('0.95'),
       spans: total(own), failed: total(own.filter((s) => labelText(s.labels, failure.key) === failure.value)),
       line: Array.from({ length: c.count }, (_, i) => sum(own.map((s) => s.values[i] ?? 0))),
     };
   }).filter((g) => g.spans > 0).sort((a, b) => b.spans - a.spans).slice(0, mostGroups);
   const { cut, incomplete } = lacksOf([top, counts, quantiles]);
-  return { value: { groups, more, cut }, incomplete };
+  return { value: { groups, columns: c, more, cut }, incomplete };
 }

@@ -1,9 +1,10 @@
 // TraceQL searches through the Tempo API.
 import { getJSON, type Answer } from './http';
-import { labelText, type Label } from './span-metrics';
+import { labelText } from './span-metrics';
 import { tenantHeaders } from '../state/login';
 import { apiURL } from '../state/router';
 import { sum } from '../model/heatmap';
+import type { Label } from '../model/series';
 import { rangeParams } from '../model/time-range';
 import { readSyntaxError, type QuerySyntaxError } from '../model/traceql-tokens';
 

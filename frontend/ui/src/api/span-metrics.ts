@@ -1,32 +1,14 @@
 // TraceQL metrics queries through the Tempo API.
 import { getJSON, type Answer } from './http';
 import { failureLabel, weighted, type Counting } from './totals';
-import { heatOf, sum, type Bucket, type Columns, type Heat } from '../model/heatmap';
-import { rangeParams } from '../model/time-range';
-
-export interface WireValue {
-  stringValue?: string;
-  intValue?: string;
-  doubleValue?: number | string;
-  boolValue?: boolean;
-  arrayValue?: { values?: WireValue[] };
-}
-
-export interface Label {
-  key: string;
-  value: WireValue;
-}
+import { instantParams, partsOf, type Columns, type Part } from '../model/columns';
+import { heatOf, sum, type Bucket, type Heat } from '../model/heatmap';
+import { joinSeries, valueText, type Label, type Series } from '../model/series';
 
 interface Wire {
   series?: { labels?: Label[]; value?: number | string; samples?: { timestampMs?: string; value?: number | string }[] }[];
   status?: string;
   message?: string;
-}
-
-export interface Series {
-  labels: Label[];
-  /** One value per column, or null if there is none. An instant query has a single value. */
-  values: (number | null)[];
 }
 
 export interface Metrics {
@@ -36,9 +18,6 @@ export interface Metrics {
   /** Why counts of distinct values are not exact. */
   inexact?: string;
 }
-
-export const valueText = (v: WireValue): string =>
-  v.arrayValue ? `[${(v.arrayValue.values ?? []).map(valueText).join(', ')}]` : String(v.stringValue ?? v.intValue ?? v.doubleValue ?? v.boolValue ?? '');
 
 export const labelText = (labels: Label[], key: string): string => valueText(labels.find((l) => l.key === key)?.value ?? {});
 
@@ -50,30 +29,40 @@ function limitsOf(a: Answer<Wire>): Omit<Metrics, 'series'> {
   return { cut: a.value.status === 'PARTIAL' && !a.incomplete ? cut : '', inexact };
 }
 
-/** Runs a range query with one value per column. A point covers the interval that ends at its timestamp. */
-export async function getSeries(q: string, c: Columns, signal: AbortSignal): Promise<Answer<Metrics>> {
-  const time = rangeParams({ from: c.count > 1 ? c.from + c.step : c.from, to: c.to });
-  const a = await getJSON<Wire>('tempo/api/metrics/query_range', { q, ...time, step: `${c.step / 1000}s`, exemplars: '0' }, signal);
+async function getInstant(q: string, { start, end }: { start: string; end: string }, signal: AbortSignal): Promise<Answer<Metrics>> {
+  const a = await getJSON<Wire>('tempo/api/metrics/query', { q, start, end }, signal);
+  return { ...a, value: { series: (a.value.series ?? []).map((s) => ({ labels: s.labels ?? [], values: [finite(s.value)] })), ...limitsOf(a) } };
+}
+
+/** Runs a range query. A point covers the step that ends at its timestamp. */
+async function getSteps(q: string, { start, end, count }: Part, step: number, signal: AbortSignal): Promise<Answer<Metrics>> {
+  const a = await getJSON<Wire>('tempo/api/metrics/query_range', { q, start, end, step: `${step / 1000}s`, exemplars: '0' }, signal);
+  const first = Date.parse(start);
   const series = (a.value.series ?? []).map((s) => {
-    const values = new Array<number | null>(c.count).fill(null);
-    for (const p of s.samples ?? []) {
-      const column = (Number(p.timestampMs ?? 0) - c.from) / c.step - 1;
-      if (column >= 0 && column < c.count) values[column] = finite(p.value);
-    }
+    const values = new Array<number | null>(count).fill(null);
+    for (const p of s.samples ?? []) values[(Number(p.timestampMs ?? 0) - first) / step] = finite(p.value);
     return { labels: s.labels ?? [], values };
   });
   return { ...a, value: { series, ...limitsOf(a) } };
 }
 
-/** Runs an instant query with one value for the whole range. */
-export async function getTotals(q: string, c: { from: number; to: number }, signal: AbortSignal): Promise<Answer<Metrics>> {
-  const a = await getJSON<Wire>('tempo/api/metrics/query', { q, ...rangeParams(c) }, signal);
-  return { ...a, value: { series: (a.value.series ?? []).map((s) => ({ labels: s.labels ?? [], values: [finite(s.value)] })), ...limitsOf(a) } };
+/** Returns one value per column. A count may be null instead of 0. */
+export async function getSeries(q: string, c: Columns, signal: AbortSignal): Promise<Answer<Metrics>> {
+  const parts = partsOf(c);
+  const answers = await Promise.all(parts.map((part) => (part.count === 1 ? getInstant(q, part, signal) : getSteps(q, part, c.step, signal))));
+  const series = joinSeries(parts.map(({ first }, i) => ({ first, series: answers[i].value.series })), c.count);
+  const { cut, incomplete } = lacksOf(answers);
+  return { value: { series, cut, inexact: answers.find((a) => a.value.inexact)?.value.inexact }, incomplete };
 }
 
-/** Merges what several responses lack. */
-export const lacksOf = (all: Answer<Metrics>[]): { cut: string; incomplete: Answer<Metrics>['incomplete'] } =>
-  ({ cut: all.find((a) => a.value.cut)?.value.cut ?? '', incomplete: all.find((a) => a.incomplete)?.incomplete ?? null });
+/** Returns one value for the whole range. */
+export const getTotals = (q: string, range: { from: number; to: number }, signal: AbortSignal): Promise<Answer<Metrics>> => getInstant(q, instantParams(range), signal);
+
+/** Merges what several responses lack. That one is an estimate must not hide that another is incomplete. */
+export function lacksOf(all: Answer<Metrics>[]): { cut: string; incomplete: Answer<Metrics>['incomplete'] } {
+  const lacks = all.flatMap((a) => a.incomplete ?? []);
+  return { cut: all.find((a) => a.value.cut)?.value.cut ?? '', incomplete: lacks.find((l) => l.estimated !== 'only') ?? lacks[0] ?? null };
+}
 
 export interface HeatAnswer {
   heat: Heat;

@@ -27,6 +27,7 @@ interface Props {
   start: number;
   step: number;
   lines: readonly ChartLine[];
+  /** It may mark a value as an estimate, which the axis leaves out. */
   format: (value: number) => string;
   marks?: readonly Deployment[];
   height?: number;
@@ -117,7 +118,7 @@ function options(el: HTMLElement, d: Drawing): uPlot.Options {
     axes: [
       { ...axis, size: 22, gap: 6, space: 80, grid: { show: false }, values: (u, at) => at.map((t) => timeLabel(u, t, d)) },
       { ...axis, size: (_u, labels) => Math.max(46, ...(labels ?? []).map((l) => textWidth(l) + 8)), space: 28,
-        grid: { stroke: color('var(--grid)'), width: 1 }, values: (_u, at) => at.map((v) => (v === 0 ? '0' : d.format(v))) },
+        grid: { stroke: color('var(--grid)'), width: 1 }, values: (_u, at) => at.map((v) => (v === 0 ? '0' : d.format(v).replace('≈', ''))) },
     ],
     series: [{}, ...d.lines.map((l): uPlot.Series => ({
       stroke: color(l.color), width: l.dashed ? 1 : 1.5, dash: l.dashed ? [3, 3] : undefined, spanGaps: false,

@@ -1,19 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { columnsOf, countIn, heatOf, slowBound, type Heat } from './heatmap';
+import { countIn, heatOf, slowBound, type Heat } from './heatmap';
 import { durationsOf, selectionOf, selectionWords } from './selection';
-
-const now = 1_800_000_012_345;
-
-test('columns cover a range, and stay the same when a box stops the time', () => {
-  for (const minutes of [1, 5, 15, 30, 60, 360, 1440, 10080, 43200]) {
-    const c = columnsOf({ from: now - minutes * 60e3, to: now, lookback: `${minutes}m` });
-    assert.ok(c.to >= now && c.to - c.from === minutes * 60e3 && c.count <= 100 && c.from % c.step === 0, `${minutes}`);
-    assert.ok(minutes < 60 || c.step % 60e3 === 0);
-    assert.deepEqual(columnsOf({ ...c, lookback: '' }), c);
-  }
-  assert.deepEqual(columnsOf({ from: 1500, to: 1600, lookback: '' }), { from: 1000, to: 2000, step: 1000, count: 1 });
-});
 
 const heat = (byPower: Record<number, number>): Heat =>
   heatOf({ from: 0, to: 3000, step: 1000, count: 3 }, Object.entries(byPower).map(([p, n]) => ({ upTo: 2 ** Number(p) / 1e9, failed: false, counts: [0, n, 0] })));
@@ -27,6 +15,11 @@ test('a box asks for exactly its cells, and is open at the edges', () => {
   const linked = { spanset: '{ duration >= 0.3s && status = error }', from: null, to: null };
   assert.deepEqual(durationsOf(linked), { above: 3e8, upTo: null, others: ['status = error'] });
   assert.equal(selectionWords(linked), 'failed, slower than 300 ms');
+});
+
+test('a box has the edges of the steps, wherever the range begins', () => {
+  const h = heatOf({ from: 700, to: 2100, step: 1000, count: 3 }, [{ upTo: 1, failed: false, counts: [1, 1, 1] }]);
+  assert.deepEqual(selectionOf(h, { left: 1, right: 1, bottom: 0, top: h.spans.length - 1 }), { spanset: '{ }', from: 1000, to: 2000 });
 });
 
 test('spans without a duration are in the lowest row', () => {

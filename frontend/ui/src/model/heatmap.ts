@@ -1,27 +1,4 @@
-import type { TimeRange } from './time-range';
-
-/** A time range divided into equal columns, in milliseconds. */
-export interface Columns {
-  from: number;
-  to: number;
-  step: number;
-  count: number;
-}
-
-const day = 86400e3;
-const steps = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200].map((s) => s * 1000);
-
-/** Returns the columns for a range. They are aligned to multiples of their length, like the points of a metrics
- * query. For ranges of an hour or more they are whole minutes, so that rollups can answer the query. */
-export function columnsOf(r: TimeRange): Columns {
-  const length = r.to - r.from;
-  const step = steps.find((s) => length / s <= 100) ?? Math.ceil(length / 100 / day) * day;
-  const to = Math.ceil(r.to / step) * step;
-  // A relative range ends with the current, partial column. A one-day range must not grow, because that is the
-  // maximum for a query.
-  const from = Math.min((r.lookback || length === day ? Math.ceil : Math.floor)(r.from / step) * step, to - step);
-  return { from, to, step, count: (to - from) / step };
-}
+import type { Columns } from './columns';
 
 /** Span counts by start time and duration. Weights can give the cells fractions. */
 export interface Heat {

@@ -1,3 +1,4 @@
+import { edgeOf } from './columns';
 import { parseDuration } from './durations';
 import { clockTime } from './figures';
 import { formatDuration } from './format';
@@ -19,11 +20,10 @@ export const slowerThan = (ns: number): Selection => ({ spanset: spanset(`durati
 
 /** Converts a box to a selection. A side that touches the edge of the heatmap is unbounded. */
 export function selectionOf(h: Heat, b: Box): Selection {
-  const { from, step, count } = h.columns;
   return {
     spanset: spanset(b.bottom > 0 ? `duration > ${h.bounds[b.bottom]}ns` : '', b.top < h.spans.length - 1 ? `duration <= ${h.bounds[b.top + 1]}ns` : ''),
-    from: b.left > 0 ? from + b.left * step : null,
-    to: b.right < count - 1 ? from + (b.right + 1) * step : null,
+    from: b.left > 0 ? edgeOf(h.columns, b.left) : null,
+    to: b.right < h.columns.count - 1 ? edgeOf(h.columns, b.right + 1) : null,
   };
 }
 

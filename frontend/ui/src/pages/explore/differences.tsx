@@ -3,7 +3,7 @@ import { useMemo } from 'preact/hooks';
 import { change, clearSelection, select } from './address';
 import { Cut, focusPanel, Panel } from './panel';
 import type { Scene } from './scene';
-import { getDifferences, type Difference, type Differences } from '../../api/span-differences';
+import { getDifferences, type Difference, type Differences, type DifferentValue } from '../../api/span-differences';
 import type { HeatAnswer } from '../../api/span-metrics';
 import { useCached } from '../../api/use-cached';
 import { setQuery } from '../../state/router';
@@ -110,6 +110,8 @@ function Attributes({ scene, of }: { scene: Scene; of: Difference[] }) {
 function Attribute({ scene, of }: { scene: Scene; of: Difference }) {
   const name = shortField(of.attribute);
   const field = of.ranges ? undefined : readComparison(of.values[0].condition)?.field;
+  // The number 200 and the text "200" are different values.
+  const textOf = (v: DifferentValue): string => (of.values.some((other) => other !== v && other.value === v.value) && readComparison(v.condition)?.value) || v.value || '""';
   const filter = (condition: string): void => {
     focusPanel('differences');
     scene.filter(condition);
@@ -125,12 +127,12 @@ function Attribute({ scene, of }: { scene: Scene; of: Difference }) {
         <div class="different-value" key={v.condition}>
           <button type="button" class="different-bar" title={`Only ${v.condition}`} onClick={() => filter(v.condition)}>
             <span class="sr-only">Only {name} </span>
-            <bdi>{v.value || '""'}</bdi>
+            <bdi>{textOf(v)}</bdi>
             <span class="different-shares" aria-hidden="true"><span style={{ width: `${v.selected * 100}%` }} /><span style={{ width: `${v.rest * 100}%` }} /></span>
             <b>{formatShare(v.selected)}<span class="sr-only"> of the selected,</span></b>
             <span class="quiet">{formatShare(v.rest)}<span class="sr-only"> of the others</span></span>
           </button>
-          <IconButton icon="minus" label={`Without ${name} ${v.value}`} onClick={() => filter(without(v.condition))} />
+          <IconButton icon="minus" label={`Without ${name} ${textOf(v)}`} onClick={() => filter(without(v.condition))} />
         </div>
       ))}
     </li>

@@ -8,15 +8,17 @@ import { useCached } from '../../api/use-cached';
 import type { Deployment } from '../../api/versions';
 import { Answered } from '../../components/answered';
 import { Count } from '../../components/doors';
+import { Estimated } from '../../components/estimated';
 import { Sparkline } from '../../components/sparkline';
+import { drawnTime } from '../../model/columns';
 import { formatPercent } from '../../model/figures';
 import { formatDuration } from '../../model/format';
 import { fieldOf, shortField } from '../../model/traceql-query';
 
 const usual = ['resource.service.name', 'span:operation', 'resource.service.version'];
 
-/** Groups the matching spans by one field. */
-export function GroupsPanel({ scene, marks }: { scene: Scene; marks: Deployment[] }) {
+/** Groups the matching spans by one field. estimatedFrom is that of the heatmap, which counts the same spans. */
+export function GroupsPanel({ scene, marks, estimatedFrom }: { scene: Scene; marks: Deployment[]; estimatedFrom?: number }) {
   const { by, parts: { spans }, range, columns } = scene;
   const answer = useCached(`explore groups ${range.name} ${JSON.stringify(by)} ${spans}`, scene.slowVersion,
     async (signal) => (by ? getGroups(spans, by, columns, await scene.counting, signal) : { value: null, incomplete: null }));
@@ -41,7 +43,7 @@ export function GroupsPanel({ scene, marks }: { scene: Scene; marks: Deployment[
     </div>
   );
   return (
-    <Panel name="groups" title="Group by" head={head} of={answer}>
+    <Panel name="groups" title="Group by" head={<>{head}{by && <Estimated from={estimatedFrom} />}</>} of={answer}>
       {by && <Answered of={answer} what="the groups">{() => table}</Answered>}
     </Panel>
   );
@@ -50,7 +52,7 @@ export function GroupsPanel({ scene, marks }: { scene: Scene; marks: Deployment[
 const duration = (ns: number | null): string => (ns === null ? '–' : formatDuration(ns));
 
 function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: Deployment[] }) {
-  const { from, to } = scene.columns;
+  const { from, to } = drawnTime(of.columns);
   const arrivals = marks.filter((m) => m.at > from).map((m) => (m.at - from) / (to - from));
   const name = shortField(scene.by);
   if (of.groups.length === 0) return <p class="explore-note quiet">No spans to group.</p>;
@@ -75,9 +77,9 @@ function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: Deployme
                   </button>
                 </th>
                 <td class="explore-wide group-line"><Sparkline values={g.line} tone="accent" marks={arrivals} label="Spans over time" /></td>
-                <td class="number"><Count n={g.spans} of={countedOf(scene, scene.columns, g.condition)} /></td>
+                <td class="number"><Count n={g.spans} of={countedOf(scene, of.columns, g.condition)} /></td>
                 <td class="number">
-                  {g.failed > 0 ? <><span class="quiet explore-wide">{formatPercent(g.failed / g.spans)} · </span><Count class="bad" n={g.failed} of={{ ...countedOf(scene, scene.columns, g.condition), failed: true }} /></> : <span class="quiet">0</span>}
+                  {g.failed > 0 ? <><span class="quiet explore-wide">{formatPercent(g.failed / g.spans)} · </span><Count class="bad" n={g.failed} of={{ ...countedOf(scene, of.columns, g.condition), failed: true }} /></> : <span class="quiet">0</span>}
                 </td>
                 <td class="number">{duration(g.p50)}</td>
                 <td class="number">{duration(g.p95)}</td>

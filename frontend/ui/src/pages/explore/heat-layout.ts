@@ -1,3 +1,4 @@
+import { drawnTime } from '../../model/columns';
 import type { Box, Cell, Heat } from '../../model/heatmap';
 import { durationsOf, type Selection } from '../../model/selection';
 
@@ -27,7 +28,8 @@ export interface Layout {
 export const clamp = (v: number, low: number, high: number): number => Math.min(Math.max(v, low), high);
 
 export function layOut(heat: Heat, width: number): Layout {
-  const { from, to, step, count } = heat.columns;
+  const { step, count } = heat.columns;
+  const { from, to } = drawnTime(heat.columns);
   const { left, top, bottom } = frame;
   const right = Math.max(width - frame.right, left + 1);
   const rows = heat.spans.length;

@@ -1,6 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import { clamp, frame, type Layout } from './heat-layout';
 import { deployedWords, type Deployment } from '../../api/versions';
+import { drawnTime } from '../../model/columns';
 import { clockTime } from '../../model/figures';
 import { formatDuration } from '../../model/format';
 import { sum, type Heat } from '../../model/heatmap';
@@ -45,7 +46,7 @@ function paths(heat: Heat, layout: Layout): { spans: string[]; failed: string[];
 /** The static layer of the heatmap: axes, cells, failures and deployments. It does not change when the pointer
  * moves. */
 export function HeatPicture({ heat, layout, marks }: { heat: Heat; layout: Layout; marks: Deployment[] }) {
-  const { from, to } = heat.columns;
+  const { from, to } = drawnTime(heat.columns);
   const { spans, failed, lane } = useMemo(() => paths(heat, layout), [layout]);
   const base = frame.bottom + 6 + frame.lane;
   const durations = Array.from({ length: 17 }, (_, i) => 10 ** (i + 3)).flatMap((ns) => (heat.spans.length <= 10 ? [ns, 3 * ns] : [ns]))

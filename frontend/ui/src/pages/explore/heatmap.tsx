@@ -4,6 +4,7 @@ import { clamp, frame, layOut } from './heat-layout';
 import { HeatPicture } from './heat-picture';
 import type { Deployment } from '../../api/versions';
 import { announce } from '../../state/announce';
+import { edgeOf } from '../../model/columns';
 import { clockTime } from '../../model/figures';
 import { formatDuration, groupDigits, plural } from '../../model/format';
 import { boxBetween, countIn, type Box, type Cell, type Heat } from '../../model/heatmap';
@@ -26,7 +27,7 @@ interface Cursor {
 
 /** "14:30 to 14:31, 67 ms to 134 ms: 12 spans, 2 failed". */
 function boxWords(h: Heat, b: Box): string {
-  const [from, to] = [b.left, b.right + 1].map((column) => clockTime(h.columns.from + column * h.columns.step, true));
+  const [from, to] = [b.left, b.right + 1].map((column) => clockTime(edgeOf(h.columns, column), true));
   const failed = countIn(h.failed, b);
   const durations = `${b.bottom === 0 ? 'up' : formatDuration(h.bounds[b.bottom])} to ${formatDuration(h.bounds[b.top + 1])}`;
   return `${from} to ${to}, ${durations}: ${plural(countIn(h.spans, b), 'span')}${failed > 0 ? `, ${groupDigits(failed)} failed` : ''}`;

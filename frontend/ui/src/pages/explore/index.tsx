@@ -13,7 +13,7 @@ import { useLocation } from '../../state/router';
 import { useStore } from '../../state/store';
 import { hidesOwnService } from '../../components/tenant';
 import { useTitle } from '../../components/use-title';
-import { columnsOf } from '../../model/heatmap';
+import { columnsOf } from '../../model/columns';
 import { otherSpans, ownService, usersPart } from '../../model/own-service';
 import { spanset } from '../../model/traceql';
 import { measureQuery, readMeasure } from '../../model/traceql-measure';

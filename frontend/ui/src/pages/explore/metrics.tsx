@@ -2,7 +2,7 @@ import { change } from './address';
 import { Cut, Panel } from './panel';
 import type { Scene } from './scene';
 import type { Latest } from './use-latest';
-import { valueText, type Metrics, type Series } from '../../api/span-metrics';
+import type { Metrics } from '../../api/span-metrics';
 import type { Deployment } from '../../api/versions';
 import { rangeHref } from '../../state/range';
 import { serviceColor } from '../../components/service-colors';
@@ -12,8 +12,9 @@ import { TimeChart } from '../../components/time-chart';
 import { formatValue } from '../../model/alerts';
 import type { Unit } from '../../model/answers';
 import { serviceColors } from '../../model/colors';
-import { groupDigits, plural } from '../../model/format';
-import { sum, type Columns } from '../../model/heatmap';
+import { drawnTime, lengthOf, type Columns } from '../../model/columns';
+import { formatDuration, groupDigits, plural } from '../../model/format';
+import { callsOf, quantityOf, ranked, textAmong, valueText, type Series } from '../../model/series';
 import { measures, readMeasure } from '../../model/traceql-measure';
 import { isDuration } from '../../model/traceql-query';
 import { spell, splitAt, words } from '../../model/traceql-tokens';
@@ -36,10 +37,10 @@ export function MetricsPanel({ scene, of, marks }: { scene: Scene; of: Latest<Dr
   );
 }
 
-function nameOf(s: Series): string {
+function nameOf(s: Series, all: Series[]): string {
   const compared = s.labels[0]?.key === '__meta_type';
   const parts = s.labels.map(({ key, value }) => {
-    const text = valueText(value);
+    const text = textAmong(value, all.flatMap((other) => other.labels.filter((l) => l.key === key).map((l) => l.value)));
     if (compared && !key.startsWith('__')) return `${key} = ${text}`;
     return key === 'p' ? `p${Number((Number(text) * 100).toFixed(3))}` : key === '__bucket' ? `up to ${Number(Number(text).toPrecision(3))}` : text || '""';
   });
@@ -54,10 +55,9 @@ function serviceOf(s: Series): string | undefined {
 /** Returns the unit of a query's values. Any other result of several queries than an error ratio has no known unit. */
 function unitOf(query: string): Unit {
   if (readMeasure(query)?.measure === 'errors') return 'ratio';
-  const tokens = words(query);
-  const calls = tokens.flatMap((t, i) => (t.kind === 'word' && /^rate$|_over_time$/.test(t.text) ? [[t.text, tokens[i + 2]?.text ?? '']] : []));
-  if (calls.length !== 1 || tokens[0].text === '(') return '';
-  const [[name, argument]] = calls;
+  const calls = callsOf(query);
+  if (calls.length !== 1 || words(query)[0].text === '(') return '';
+  const [{ name, argument }] = calls;
   return name === 'rate' ? 'rate' : !/^(histogram|count)/.test(name) && isDuration(argument) ? 'seconds' : '';
 }
 
@@ -76,24 +76,35 @@ function Weighting({ query }: { query: string }) {
   );
 }
 
+/** Says why a query has no series. That spans match does not mean that they give it a value. */
+function whyEmpty(query: string): string {
+  const measured = readMeasure(query);
+  if (!measured) return 'The query has no value in this time range.';
+  if (measured.measure === 'errors' && measured.by) return 'No failed span matches in this time range.';
+  if (measured.field && !isDuration(measured.field)) return `No matching span in this time range has ${measured.measure === 'distinct' ? 'a value' : 'a number'} in ${measured.field}.`;
+  return 'No span matches in this time range.';
+}
+
 function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
-  const all = of.series.map((s) => ({ ...s, known: s.values.filter((v) => v !== null) })).filter((s) => s.known.length > 0);
+  const quantity = quantityOf(of.query);
+  const all = ranked(of.series, of.columns, quantity, of.totals);
   const unit = unitOf(of.query);
   // A division has only the groups that both of its sides have.
   const hidesGroups = unit === 'ratio' && Boolean(readMeasure(of.query)?.by);
-  if (all.length === 0) return <p class="explore-nothing"><strong>No series.</strong> No {hidesGroups && 'failed '}span matches in this time range.</p>;
+  if (all.length === 0) return <p class="explore-nothing"><strong>No series.</strong> <bdi>{whyEmpty(of.query)}</bdi></p>;
   // Several lines of one service could not be told apart in its colour.
   const onePerService = new Set(all.map(serviceOf)).size === all.length;
-  const lines = all.map((s) => ({ ...s, size: sum(s.known.map(Math.abs)) })).sort((a, b) => b.size - a.size).slice(0, mostLines).map((s, i) => {
+  const lines = all.slice(0, mostLines).map((s, i) => {
     const service = onePerService && serviceOf(s);
     const color = service ? serviceColor(service) : all.length === 1 ? 'var(--accent)' : `var(--service-${(1 + i * 11) % serviceColors})`;
-    const total = of.totals?.find((t) => JSON.stringify(t.labels) === JSON.stringify(s.labels))?.values[0];
-    return { total, name: unit === 'ratio' && !hidesGroups ? measures.errors.title : nameOf(s), values: s.values, known: s.known, color };
+    return { ...s, name: unit === 'ratio' && !hidesGroups ? measures.errors.title : nameOf(s, all), color };
   });
-  const format = (v: number): string => formatValue(unit, v);
+  const isEstimate = Boolean(of.inexact) || callsOf(of.query).some((call) => call.name === 'quantile_over_time');
+  const format = (v: number): string => (isEstimate ? '≈' : '') + formatValue(unit, v);
   // Rules cannot use compare().
   const alert = all[0].labels[0]?.key === '__meta_type' ? undefined : alertHref({ of: 'query', q: of.query, unit });
-  const { from, step } = of.columns;
+  const { step, count } = of.columns;
+  const hasShortColumn = lengthOf(of.columns, 0) < 1 || lengthOf(of.columns, count - 1) < 1;
   const headings = ['Lowest', 'Mean', 'Highest', ...(of.totals ? ['Whole range'] : [])];
   return (
     <>
@@ -101,26 +112,27 @@ function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
       {of.inexact && <p class="explore-note quiet">These counts are not exact: {of.inexact}.</p>}
       {of.sampled && !of.query.includes('count_distinct_over_time') && <Weighting query={of.query} />}
       <div class="explore-chart">
-        <TimeChart label={`${plural(lines.length, 'line')} of ${of.query}`} start={from + step} step={step} lines={lines} format={format} marks={marks} height={260} alert={alert} />
+        <TimeChart label={`${plural(lines.length, 'line')} of ${of.query}`} start={drawnTime(of.columns).from} step={step} lines={lines} format={format} marks={marks} height={260} alert={alert} />
       </div>
       <div class="figures-frame">
         <table class="figures">
           <thead><tr><th scope="col">Series</th>{headings.map((h) => <th scope="col" class="number" key={h}>{h}</th>)}</tr></thead>
           <tbody>
-            {lines.map(({ name, color, known, total }) => (
+            {lines.map(({ name, color, lowest, mean, highest, total }) => (
               <tr>
                 <th scope="row" class="explore-name" title={name}>
                   <span class="match-span"><span class="swatch" style={{ background: color }} /><bdi class="match-words">{name}</bdi></span>
                 </th>
-                {[Math.min(...known), sum(known) / known.length, Math.max(...known)].map((v) => <td class="number">{format(v)}</td>)}
-                {of.totals && <td class="number">{typeof total === 'number' ? format(total) : '–'}</td>}
+                {[lowest, mean, highest].map((v) => <td class="number">{format(v)}</td>)}
+                {of.totals && <td class="number">{total === undefined ? '–' : format(total)}</td>}
               </tr>
             ))}
           </tbody>
         </table>
       </div>
+      {quantity === 'amount' && hasShortColumn && <p class="explore-note quiet">A point covers {formatDuration(step * 1e6)}. The first and the last have only the part that is in the time range.</p>}
       {hidesGroups && <p class="explore-note quiet">A group without any errors has no line.</p>}
-      {all.length > mostLines && <p class="explore-note quiet">These are the {mostLines} largest of {groupDigits(all.length)} series. Add a filter, or <code>| bottomk({mostLines})</code>, to see others.</p>}
+      {all.length > mostLines && <p class="explore-note quiet">These are the {mostLines} of {groupDigits(all.length)} series with the {quantity === 'level' ? 'highest peaks' : 'largest totals'}. Add a filter, or <code>| bottomk({mostLines})</code>, to see others.</p>}
     </>
   );
 }

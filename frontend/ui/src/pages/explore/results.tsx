@@ -3,13 +3,15 @@ import { DifferencesPanel } from './differences';
 import { GroupsPanel } from './groups';
 import { HeatPanel } from './heat-panel';
 import { MatchesPanel, useMatches } from './matches';
-import { MetricsPanel } from './metrics';
+import { MetricsPanel, type Drawn } from './metrics';
 import type { Scene } from './scene';
 import { useLive } from './use-live';
 import { isBusy, useLatest } from './use-latest';
-import { getHeat, getSeries, getTotals } from '../../api/span-metrics';
+import type { Answer } from '../../api/http';
+import { getHeat, getSeries, getTotals, lacksOf } from '../../api/span-metrics';
 import { useDeployments } from '../../api/versions';
-import { readMeasure } from '../../model/traceql-measure';
+import { hasZeros, withZeroRatios } from '../../model/series';
+import { measureQuery, readMeasure } from '../../model/traceql-measure';
 import { conditionsOf, plainValue, readComparison } from '../../model/traceql-query';
 
 /** Milliseconds. */
@@ -37,27 +39,37 @@ function OfSpans({ scene }: { scene: Scene }) {
     const timer = setTimeout(() => setAll(true), loading ? heatFirst : 0);
     return () => clearTimeout(timer);
   }, [loading]);
+  const counted = heat.state === 'loaded' && !heat.outdated ? heat.answer.value : null;
   return (
     <div class={`explore-panels ${scene.selection ? 'explore-ranked' : ''}`} aria-busy={!all}>
       <HeatPanel scene={scene} of={heat} marks={marks} />
-      <DifferencesPanel scene={scene} heat={heat.state === 'loaded' && !heat.outdated ? heat.answer.value : null} />
-      {all && <GroupsPanel scene={scene} marks={marks} />}
+      <DifferencesPanel scene={scene} heat={counted} />
+      {all && <GroupsPanel scene={scene} marks={marks} estimatedFrom={counted?.estimatedFrom} />}
       {all && <MatchesPanel scene={scene} of={matches} />}
     </div>
   );
 }
 
-function OfMetrics({ scene }: { scene: Scene }) {
-  const { query, parts, range, columns: all } = scene;
-  // Omit the current, partial column, which would look like a drop.
-  const columns = range.lookback && all.count > 1 ? { ...all, to: all.to - all.step, count: all.count - 1 } : all;
-  const series = useLatest(`explore series ${range.name} ${query}`, range.version, async (signal) => {
+async function getDrawn({ query, columns, counting }: Scene, signal: AbortSignal): Promise<Answer<Drawn>> {
+  const measured = readMeasure(query);
+  const [steps, { sampled }, totals, spans] = await Promise.all([
+    getSeries(query, columns, signal),
+    counting,
     // The distinct values of the steps cannot be added up.
-    const whole = readMeasure(query)?.measure === 'distinct' ? getTotals(query, columns, signal) : undefined;
-    const [a, { sampled }, totals] = await Promise.all([getSeries(query, columns, signal), scene.counting, whole]);
-    const inexact = totals?.value.inexact ?? a.value.inexact;
-    return { ...a, value: { ...a.value, query, columns, sampled, inexact, totals: totals?.value.series } };
-  });
+    measured?.measure === 'distinct' ? getTotals(query, columns, signal) : undefined,
+    measured?.measure === 'errors' && measured.by ? getSeries(measureQuery({ ...measured, measure: 'rate' }), columns, signal) : undefined,
+  ]);
+  let { series } = steps.value;
+  if (spans) series = withZeroRatios(series, spans.value.series);
+  else if (hasZeros(query) && !steps.value.cut) series = series.map((s) => ({ ...s, values: s.values.map((v) => v ?? 0) }));
+  const { cut, incomplete } = lacksOf([steps, totals ?? steps]);
+  const inexact = totals?.value.inexact ?? steps.value.inexact;
+  return { value: { series, cut, inexact, query, columns, sampled, totals: totals?.value.series }, incomplete };
+}
+
+function OfMetrics({ scene }: { scene: Scene }) {
+  const { query, parts, range } = scene;
+  const series = useLatest(`explore series ${range.name} ${query}`, range.version, (signal) => getDrawn(scene, signal));
   const marks = useDeployments(range, serviceOf(parts.spans));
   useLive(scene.live, isBusy(series));
   return (

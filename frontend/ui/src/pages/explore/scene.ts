@@ -1,8 +1,8 @@
 import type { View } from './address';
 import type { Counting } from '../../api/totals';
 import type { ShownRange } from '../../state/range';
+import type { Columns } from '../../model/columns';
 import type { CountedSpans } from '../../model/counted';
-import type { Columns } from '../../model/heatmap';
 import { usersPart } from '../../model/own-service';
 import { spanset } from '../../model/traceql';
 import { narrow, type QueryParts } from '../../model/traceql-query';
@@ -11,7 +11,7 @@ import { narrow, type QueryParts } from '../../model/traceql-query';
 export interface Scene extends View {
   parts: QueryParts;
   range: ShownRange;
-  /** The queried time range, aligned to whole columns. */
+  /** The time range, divided into columns. */
   columns: Columns;
   /** Like range.version, but for expensive requests. It changes less often in live mode. */
   slowVersion: string;
