@@ -122,7 +122,7 @@ test('counts are exact, odd names stay text, and the list opens the span that ma
   await look(page, 'odd');
   const groups = await texts(page, '.explore-groups tbody tr');
   assert.deepEqual(groups.map((g) => g.split(' 150 ')[0]).sort(), oddValues.map((v) => v ?? 'not set').sort());
-  assert.match(groups.find((g) => g.startsWith('say')), / 150 100 % · 150 [5-9]\d\d ms /);
+  assert.match(groups.find((g) => g.startsWith('say')), / 150 100 % · 150 ≈[5-9]\d\d ms /);
 
   // Those that lack the attribute are "without" the value too.
   await page.getByRole('button', { name: /^Without .*say "hi"/ }).click();

@@ -73,7 +73,7 @@ test('who calls payment, whom does it call, and how does it do: one step', async
   const { data } = await (await fetch(`${clew.ui}/api/dependencies?details=true&lookback=${1800e3}&service=payment`)).json();
   assert.deepEqual(await namesIn(region('Called by')), ['billing', 'checkout']);
   assert.deepEqual(await namesIn(region('Calls')), data.filter((e) => e.parent === 'payment').map((e) => e.child).sort());
-  assert.match(await region('payment').innerText(), /failing[^]*Calls\s+\d+ calls\s+\d+ calls\s+Errors\s+\d\d %\s+[\d.]+ %[^]*p95\s+[\d.]+ m?s\s+[\d.]+ m?s/);
+  assert.match(await region('payment').innerText(), /failing[^]*Calls\s+\d+ calls\s+\d+ calls\s+Errors\s+\d\d %\s+[\d.]+ %[^]*p95\s+≈[\d.]+ m?s\s+≈[\d.]+ m?s/);
   assert.equal(await page.getByRole('link', { name: 'Overview' }).getAttribute('href'), `${base}/service?name=payment&${shopTime}`);
   assert.equal(await region('payment').getByRole('link', { name: 'Errors' }).getAttribute('href'), `${base}/service?name=payment&tab=errors&${shopTime}`);
   const calls = new URL(await page.getByRole('link', { name: /^Explore the calls from \w+ to payment: failing/ }).first().getAttribute('href'));

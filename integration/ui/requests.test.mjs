@@ -136,7 +136,7 @@ test('an alert and an incident are muted where they are shown, and nothing else 
   await tag(region('Ongoing'));
   await tab('Services');
   await tag(incident('cart').locator('.finding-tags'));
-  await tag(page.locator('.firing li', { hasText: /catalog is slow p95 [\d.]+\sm?s > 100\sms.*· firing since/ }));
+  await tag(page.locator('.firing li', { hasText: /catalog is slow p95 ≈[\d.]+\sm?s > 100\sms.*· firing since/ }));
   await incident('pg-catalog').filter({ hasNotText: 'Preliminary' }).waitFor();
   assert.equal(await incident('pg-catalog').locator('.finding-tags .review-tag').count(), 0);
   await inspect('muted-start');

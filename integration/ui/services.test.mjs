@@ -171,7 +171,7 @@ describe('services', () => {
     const beforeLast = await time.innerText();
     await chart.press('Home');
     await time.filter({ hasNotText: beforeLast }).waitFor();
-    await panel(page, 'Duration').locator('figcaption', { hasText: /p95 [\d.]+ m?s/ }).waitFor();
+    await panel(page, 'Duration').locator('figcaption', { hasText: /p95 ≈[\d.]+ m?s/ }).waitFor();
     const box = await chart.boundingBox();
     await page.mouse.move(box.x + box.width * 0.4, box.y + 50);
     await page.mouse.down();

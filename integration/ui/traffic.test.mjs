@@ -74,7 +74,7 @@ describe('traffic', () => {
     const page = await open(t, '/services');
     const row = panel(page, 'Services').getByRole('row', { name: /^sampled/ });
     assert.equal(await row.locator('.of-errors').innerText(), '4 %');
-    assert.match(await row.locator('.of-p95').innerText(), /^15[0-5] ms$/);
+    assert.match(await row.locator('.of-p95').innerText(), /^≈15[0-5] ms$/);
     await shows(panel(page, 'Services'), /estimates from \d/);
     await picture(page, 'services');
     assert.deepEqual(await axe(page), []);

@@ -15,7 +15,7 @@ export interface Group {
   condition: string;
   spans: number;
   failed: number;
-  /** Nanoseconds. */
+  /** Seconds. */
   p50: number | null;
   p95: number | null;
   /** The span count per column. */
@@ -66,7 +66,7 @@ export async function getGroups(spans: string, field: string, c: Columns, counti
     const own = counts.value.series.filter(isOwn);
     const quantile = (p: string): number | null => {
       const fitting = quantiles.value.series.filter((s) => same(s.labels[0].value, v ?? nil) && labelText(s.labels.slice(1), 'p') === p);
-      return fitting.length === 1 && fitting[0].values[0] !== null ? fitting[0].values[0] * 1e9 : null;
+      return fitting.length === 1 ? fitting[0].values[0] : null;
     };
     return {
       value: v ? textAmong(v, found) : null, condition: conditionOf(field, v), p50: quantile('0.5'), p95: quantile('0.95'),

@@ -39,9 +39,11 @@ export const inEnvironment = (name?: string): string => (!name ? '' : name === n
 /** Names the label that TraceQL gives a quantile: "p95". It is empty for another label. */
 const quantileWords = (name: string, value = ''): string => (name === 'p' && /^0\.\d+$/.test(value) ? `p${exact(Number(value) * 100)}` : '');
 
-/** "p95 850 ms > 100 ms", if the value of an alert is known. */
-export const measuredWords = ({ measured: m, labels }: Episode): string | undefined =>
-  m && `${quantileWords('p', labels.p)} ${formatValue(m.unit, m.value)} ${m.op} ${thresholdText(m.unit, m.threshold)}`.trim();
+/** "p95 ≈850 ms > 100 ms", if the value of an alert is known. */
+export function measuredWords({ measured: m, labels }: Episode): string | undefined {
+  const quantile = quantileWords('p', labels.p);
+  return m && `${quantile && `${quantile} ≈`}${formatValue(m.unit, m.value)} ${m.op} ${thresholdText(m.unit, m.threshold)}`;
+}
 
 /** The labels that tell the alerts of one rule apart, as "name=value". */
 export const labelWords = (labels: Record<string, string>): string[] =>

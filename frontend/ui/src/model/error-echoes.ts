@@ -1,5 +1,6 @@
 import type { ErrorGroup, ErrorOrigin, Finding } from './answers';
 import { gap } from './error-groups';
+import { groupDigits } from './format';
 
 /** The part of a group's errors that only repeats one origin. */
 export interface Echo {
@@ -69,3 +70,6 @@ export function originsOf(g: ErrorGroup, groups: ErrorGroup[]): (ErrorOrigin & {
 
 /** Reports whether a part of a group's count comes from a sample of traces. */
 export const isEstimate = (g: ErrorGroup): boolean => Boolean(g.echoSample && g.echoOf);
+
+/** Formats a number of a group's spans, and marks an estimate. A part of the group depends on the sample of traces too. */
+export const countText = (n: number, g: ErrorGroup, isPart: boolean): string => `${g.storedCount || (isPart && isEstimate(g)) ? '≈' : ''}${groupDigits(n)}`;

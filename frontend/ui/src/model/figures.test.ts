@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clockRange, formatCalls, formatCallsBefore } from './figures';
+import { changeValues, clockRange, formatCalls, formatCallsBefore } from './figures';
 
 test('the end of a range names its day if that is not the day of the start', () => {
   const at = (day: number, hour: number, second = 0) => new Date(2026, 11, day, hour, 0, second).getTime();
@@ -18,4 +18,8 @@ test('below one call a second, calls are counted, and the previous period has th
   assert.equal(formatCallsBefore(within(100, 150), within(100, 0)), '150 calls');
   assert.equal(formatCallsBefore(within(100, 50), within(100, 150)), '0.5/s');
   assert.equal(formatCallsBefore(within(30, 15), within(100, 50)), '≈50 calls');
+});
+
+test('a percentile is marked as an estimate, and a mean is not', () => {
+  assert.deepEqual(['p95', 'mean'].map((of) => changeValues({ of, before: 0.247, now: 2 })), ['≈247 ms → ≈2 s', '247 ms → 2 s']);
 });

@@ -4,6 +4,9 @@ import type { Change } from './service-map';
 
 export const formatSeconds = (s: number): string => formatDuration(s * 1e9);
 
+/** Formats a percentile that comes from a histogram, and is therefore an estimate. */
+export const formatPercentile = (s: number): string => `≈${formatSeconds(s)}`;
+
 /** Formats with two significant digits, but keeps all integer digits: "0.0042", "3.1", "1 490". */
 export const formatNumber = (n: number): string => (n >= 10 ? groupDigits(Math.round(n)) : String(Number(n.toPrecision(2))));
 
@@ -45,6 +48,7 @@ export function clockRange(start: number, end: number, seconds = false, now = Da
 export function formatFigure(of: string, v: number, largest = v): string {
   if (of === 'errors' || of === 'status') return formatPercent(v);
   if (of === 'rate') return largest < 1 ? `${formatNumber(v * 60)}/min` : `${formatNumber(v)}/s`;
+  if (/^p\d+$/.test(of)) return formatPercentile(v);
   return of === 'perRequest' ? formatNumber(v) : formatSeconds(v);
 }
 

@@ -3,7 +3,7 @@ import { useMemo } from 'preact/hooks';
 import type { Points } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import { setQuery, useLocation } from '../../state/router';
-import { changeValues, changeWords, formatCalls, formatCallsBefore, formatPercent, formatSeconds } from '../../model/figures';
+import { changeValues, changeWords, formatCalls, formatCallsBefore, formatPercent, formatPercentile } from '../../model/figures';
 import { wordsOf } from '../../model/findings';
 import { incidentFigure } from '../../model/health';
 import { roleOrder, roles, type Role } from '../../model/roles';
@@ -112,8 +112,8 @@ function Line({ row, table }: { row: Row; table: Props }) {
       </td>
       {cell('rate', formatCalls(now), now.calls)}
       {cell('errors', formatPercent(now.errors / now.calls), now.errors)}
-      {cell('p50', formatSeconds(now.p50))}
-      {cell('p95', formatSeconds(now.p95))}
+      {cell('p50', formatPercentile(now.p50))}
+      {cell('p95', formatPercentile(now.p95))}
       {table.more && <td class="of-more">{table.more.cell(row)}</td>}
     </tr>
   );

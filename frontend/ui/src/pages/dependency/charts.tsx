@@ -4,7 +4,7 @@ import type { Dependency } from '../../api/statements';
 import { alertHref } from '../../components/alert-link';
 import { Count, ErrorShare } from '../../components/doors';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
-import { formatCalls, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { formatCalls, formatNumber, formatPercent, formatPercentile } from '../../model/figures';
 import { plural } from '../../model/format';
 import { errorsColor } from '../../model/trouble';
 import { subjectOf } from './subject';
@@ -29,8 +29,8 @@ export function Charts({ of: d }: { of: Dependency }) {
     <div class="charts">
       {chart('rate', isQueue ? 'Messages sent' : 'Calls', <Count n={now.calls} of={calls}>{isQueue && now.rate < 1 ? plural(now.calls, 'message') : formatCalls(now, ' per second')}</Count>, lines('rate', 'per second', 'var(--accent)'), formatNumber)}
       {chart('errors', 'Errors', now.calls > 0 && <ErrorShare of={now} spans={calls} />, lines('errors', 'errors', errorsColor(d.node)), formatPercent)}
-      {chart('p95', isQueue ? 'Time to send' : 'Duration', now.calls > (d.node.waits?.calls ?? 0) && `p50 ${formatSeconds(now.p50)}, p95 ${formatSeconds(now.p95)}`,
-        [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: charts.lines.p50, color: 'var(--accent)' }], formatSeconds)}
+      {chart('p95', isQueue ? 'Time to send' : 'Duration', now.calls > (d.node.waits?.calls ?? 0) && `p50 ${formatPercentile(now.p50)}, p95 ${formatPercentile(now.p95)}`,
+        [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: charts.lines.p50, color: 'var(--accent)' }], formatPercentile)}
     </div>
   );
 }

@@ -4,7 +4,7 @@ import { countedHref } from '../../state/range';
 import { Count, subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { ServiceName } from '../../components/service-name';
-import { formatPercent, formatSeconds } from '../../model/figures';
+import { formatPercent, formatPercentile, formatSeconds } from '../../model/figures';
 import { nodeSubject, serviceSubject } from '../../model/subject';
 import { Examples } from './examples';
 
@@ -65,9 +65,9 @@ function Row({ of: s, counted }: { of: Stage; counted: Dependency }) {
       <td class="number"><Count n={now.calls} of={spans} /></td>
       <td class={`number ${now.errors > 0 && counted.node.trouble?.includes('failing') ? 'bad' : ''}`}><Count n={now.errors} of={{ ...spans, failed: true }} />{now.errors > 0 && ` (${formatPercent(now.errors / now.calls)})`}</td>
       <td class="number">{formatSeconds(now.total)}</td>
-      <td class="number">{formatSeconds(now.p50)}</td>
-      <td class="number">{formatSeconds(now.p95)}</td>
-      <td class="number quiet">{before ? formatSeconds(before.p95) : '–'}</td>
+      <td class="number">{formatPercentile(now.p50)}</td>
+      <td class="number">{formatPercentile(now.p95)}</td>
+      <td class="number quiet">{before ? formatPercentile(before.p95) : '–'}</td>
       <td><Examples list={s.examples} /></td>
     </tr>
   );

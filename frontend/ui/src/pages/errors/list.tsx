@@ -103,7 +103,7 @@ export function GroupList({ all, open, label, range }: { all: ErrorGroups; open:
           {all.nothingBefore
             ? `There are hardly any spans from ${clockRange(all.beforeStart, all.start)}, so only errors that began well after the first ones are marked as new.`
             : `New: not seen since ${clockTime(all.beforeStart)}. Returned: seen again after a gap of an hour or more.`}
-          {all.groups.some(isEstimate) && ' ≈ A part of a group, estimated from a sample of traces.'}
+          {all.groups.some((g) => g.storedCount || isEstimate(g)) && ' ≈ Estimated from a sample of traces.'}
           {all.untraced && ` Too few traces were read to tell whether ${plural(all.untraced, 'group')} could be folded.`}
         </p>
       </div>

@@ -5,9 +5,9 @@ import { currentLocation, href, useLocation } from '../../state/router';
 import { Count } from '../../components/doors';
 import type { ErrorGroup, ErrorGroups } from '../../model/answers';
 import type { CountedSpans } from '../../model/counted';
-import { isEstimate } from '../../model/error-echoes';
+import { countText, isEstimate } from '../../model/error-echoes';
 import { codeOf, gap, hasStopped, titleOf, wordsOf } from '../../model/error-groups';
-import { groupDigits, plural } from '../../model/format';
+import { plural } from '../../model/format';
 import { otherOutcome, type OtherOutcome } from '../../model/outcomes';
 import type { Subject } from '../../model/subject';
 
@@ -77,11 +77,12 @@ export function GroupLink({ group: g, all, apart }: { group: ErrorGroup; all: Er
   );
 }
 
-/** Renders a part of a group's count, and marks an estimate. Only the traces tell which spans are in a part, so just a whole is a link. */
-export function PartCount({ count, of, all }: { count: number; of: ErrorGroup; all: ErrorGroups }) {
-  if (count === of.count) return <GroupCount n={count} group={of} all={all} />;
-  if (!isEstimate(of)) return <>{groupDigits(count)}</>;
-  return <span title={`Estimated from the traces of ${plural(of.echoSample!, 'span')} of this group`}>≈{groupDigits(count)}</span>;
+/** Renders a part of a group's count, and marks an estimate. Only the traces tell which spans are in a part, so just a whole is a link.
+ * isWhole says that the count is that of the group, and not a part that happens to equal it. */
+export function PartCount({ count, of, all, isWhole }: { count: number; of: ErrorGroup; all: ErrorGroups; isWhole?: boolean }) {
+  const text = countText(count, of, !isWhole);
+  const title = !isWhole && isEstimate(of) ? `Estimated from the traces of ${plural(of.echoSample ?? 0, 'span')} of this group` : undefined;
+  return <span title={title}>{count === of.count ? <GroupCount n={count} group={of} all={all}>{text}</GroupCount> : text}</span>;
 }
 
 export function StateBadge({ group, all }: { group: ErrorGroup; all: ErrorGroups }) {

@@ -7,10 +7,10 @@ import { subjectHref } from '../../components/doors';
 import { ServiceName } from '../../components/service-name';
 import { Sparkline } from '../../components/sparkline';
 import type { ErrorGroup, ErrorGroups } from '../../model/answers';
-import { isFresh, type Echo, type Failure } from '../../model/error-echoes';
+import { countText, isFresh, type Echo, type Failure } from '../../model/error-echoes';
 import { causeOf, countedPoints, hasStopped, historyOf, placeOf } from '../../model/error-groups';
 import { clockTime } from '../../model/figures';
-import { groupDigits, plural } from '../../model/format';
+import { plural } from '../../model/format';
 import { serviceSubject } from '../../model/subject';
 import { Gapped, GroupCount, GroupLink, PartCount, type Apart } from './parts';
 
@@ -54,8 +54,8 @@ export function OriginRow({ failure, all, marks, apart, toggle }: Props & { apar
           <bdi class="narrow">{main}{more(g.services, 1)} · </bdi>
           {g.place ? <code><Gapped text={placeOf(g)} /></code> : <bdi>{g.operations[0]?.name}{more(g.operations, 1)}</bdi>}
           {g.logged && apart !== 'handled' && ' · logged'}
-          {failure.count < g.count && <> · <GroupCount n={g.count} group={g} all={all}>{plural(g.count, 'span')}</GroupCount> in all</>}
-          {elsewhere && <> · <a href={rangeHref('/errors', { group: elsewhere.group, ...(elsewhere.refused && { outcome: 'refused' }) })}>{groupDigits(elsewhere.count)} arose {elsewhere.refused && 'from a refusal '}in <bdi>{elsewhere.service}</bdi></a></>}
+          {failure.count < g.count && <> · <GroupCount n={g.count} group={g} all={all}>{countText(g.count, g, false)} {g.count === 1 ? 'span' : 'spans'}</GroupCount> in all</>}
+          {elsewhere && <> · <a href={rangeHref('/errors', { group: elsewhere.group, ...(elsewhere.refused && { outcome: 'refused' }) })}>{countText(elsewhere.count, g, true)} arose {elsewhere.refused && 'from a refusal '}in <bdi>{elsewhere.service}</bdi></a></>}
         </div>
       </th>
       <td class="wide" title={g.services.map((s) => s.service).join(', ')}>
@@ -63,7 +63,7 @@ export function OriginRow({ failure, all, marks, apart, toggle }: Props & { apar
         <div class="errors-below"><bdi>{versions.slice(0, 2).map((v) => v.name).join(', ')}{more(versions, 2)}</bdi></div>
       </td>
       <td class="wide"><Sparkline values={countedPoints(g, all)} tone={isFresh(g) && !hasStopped(g, all) ? 'bad' : 'quiet'} marks={own} least={3} /></td>
-      <td class="number"><PartCount count={Math.min(failure.count, g.count)} of={g} all={all} /></td>
+      <td class="number"><PartCount count={Math.min(failure.count, g.count)} of={g} all={all} isWhole={failure.count >= g.count} /></td>
       <td class={`number wide ${isFresh(g) ? '' : 'quiet'}`} title={historyOf(g, all)}>{g.state === 'ongoing' ? 'earlier' : clockTime(g.since)}</td>
       <td class="number wide quiet">{clockTime(g.last)}</td>
     </tr>

@@ -11,8 +11,7 @@ import { Count } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { Sparkline } from '../../components/sparkline';
 import { drawnTime } from '../../model/columns';
-import { formatPercent } from '../../model/figures';
-import { formatDuration } from '../../model/format';
+import { formatPercent, formatPercentile } from '../../model/figures';
 import { fieldOf, shortField } from '../../model/traceql-query';
 
 const usual = ['resource.service.name', 'span:operation', 'resource.service.version'];
@@ -49,7 +48,7 @@ export function GroupsPanel({ scene, marks, estimatedFrom }: { scene: Scene; mar
   );
 }
 
-const duration = (ns: number | null): string => (ns === null ? '–' : formatDuration(ns));
+const percentile = (seconds: number | null): string => (seconds === null ? '–' : formatPercentile(seconds));
 
 function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: Deployment[] }) {
   const { from, to } = drawnTime(of.columns);
@@ -81,8 +80,8 @@ function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: Deployme
                 <td class="number">
                   {g.failed > 0 ? <><span class="quiet explore-wide">{formatPercent(g.failed / g.spans)} · </span><Count class="bad" n={g.failed} of={{ ...countedOf(scene, of.columns, g.condition), failed: true }} /></> : <span class="quiet">0</span>}
                 </td>
-                <td class="number">{duration(g.p50)}</td>
-                <td class="number">{duration(g.p95)}</td>
+                <td class="number">{percentile(g.p50)}</td>
+                <td class="number">{percentile(g.p95)}</td>
               </tr>
             ))}
           </tbody>

@@ -1,5 +1,5 @@
 import type { Figures, NodeKind } from '../../api/graph';
-import { formatCalls, formatCallsBefore, formatPercent, formatSeconds } from '../../model/figures';
+import { formatCalls, formatCallsBefore, formatPercent, formatPercentile, formatSeconds } from '../../model/figures';
 import { plural } from '../../model/format';
 import { byProblem, incidentFigure } from '../../model/health';
 import { failedWaitsText } from '../../model/row-order';
@@ -14,8 +14,8 @@ export const kindWords: Record<NodeKind, string> = {
 export const figures = [
   { name: 'Calls', trouble: 'gone', of: (f: Figures) => formatCalls(f) },
   { name: 'Errors', trouble: 'failing', of: (f: Figures) => (f.calls ? formatPercent(f.errors / f.calls) : '–') },
-  { name: 'p50', trouble: null, of: (f: Figures) => (f.p50 ? formatSeconds(f.p50) : '–') },
-  { name: 'p95', trouble: 'slower', of: (f: Figures) => (f.p95 ? formatSeconds(f.p95) : '–') },
+  { name: 'p50', trouble: null, of: (f: Figures) => (f.p50 ? formatPercentile(f.p50) : '–') },
+  { name: 'p95', trouble: 'slower', of: (f: Figures) => (f.p95 ? formatPercentile(f.p95) : '–') },
 ] as const;
 
 const [rate, errors, , p95] = figures;

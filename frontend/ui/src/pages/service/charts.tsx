@@ -6,7 +6,7 @@ import { alertHref } from '../../components/alert-link';
 import { Count, ErrorShare, OtherOutcomes, subjectHref } from '../../components/doors';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { roundDuration } from '../../model/durations';
-import { formatCalls, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { formatCalls, formatNumber, formatPercent, formatPercentile } from '../../model/figures';
 import type { Row } from '../../model/service-map';
 import { inService, type ServiceID } from '../../model/services';
 import { rowSubject } from '../../model/subject';
@@ -49,7 +49,7 @@ export function Charts({ service, row, points, marks }: { service: ServiceID; ro
       {chart('rate', 'Calls', <Count n={now.calls} of={calls}>{formatCalls(now, ' per second')}</Count>, lines('rate', 'calls per second', 'var(--accent)'), formatNumber)}
       {chart('errors', 'Errors', now.calls > 0 && <><ErrorShare of={now} spans={calls} /><OtherOutcomes of={now} spans={calls} /></>, lines('errors', 'errors', errorsColor(row)), formatPercent,
         now.errors > 0 && next('Compare attributes', attributesOf(failuresOf(points))))}
-      {chart('p95', 'Duration', now.calls > 0 && <a href={slowCalls} title="Explore the slow calls">p95 {formatSeconds(now.p95)}</a>, [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatSeconds,
+      {chart('p95', 'Duration', now.calls > 0 && <a href={slowCalls} title="Explore the slow calls">p95 {formatPercentile(now.p95)}</a>, [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatPercentile,
         now.calls > 0 && next('Call paths', whereTimeGoes))}
     </div>
   );

@@ -8,7 +8,7 @@ import { Ended, ProblemTag } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useVisibleRows } from '../../components/use-visible-rows';
 import { edgeSpans } from '../../model/counted';
-import { formatCalls, formatCallsBefore, formatPercent, formatSeconds } from '../../model/figures';
+import { formatCalls, formatCallsBefore, formatPercent, formatPercentile } from '../../model/figures';
 import { byProblem, type Known } from '../../model/health';
 import type { Graph, GraphEdge, GraphNode } from '../../model/service-map';
 import { serviceOfNode, type ServiceID } from '../../model/services';
@@ -59,7 +59,7 @@ function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; othe
                 <Figure now={<ErrorShare of={now} spans={spans} />} was={now.calls > 0 && marksFigure(e, 'failing') && (before ? formatPercent(before.errors / before.calls) : '')}>
                   <OtherOutcomes of={now} spans={spans} />
                 </Figure>
-                <Figure now={now.p95 > 0 ? formatSeconds(now.p95) : '–'} was={marksFigure(e, 'slower') && (before ? formatSeconds(before.p95) : '')} />
+                <Figure now={now.p95 > 0 ? formatPercentile(now.p95) : '–'} was={marksFigure(e, 'slower') && (before ? formatPercentile(before.p95) : '')} />
               </tr>
             );
           })}

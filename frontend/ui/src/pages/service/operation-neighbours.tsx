@@ -10,7 +10,7 @@ import { Answered } from '../../components/answered';
 import { Count, ErrorShare, subjectHref } from '../../components/doors';
 import { ServiceName } from '../../components/service-name';
 import type { CountedSpans } from '../../model/counted';
-import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { formatNumber, formatPercent, formatPercentile, formatSeconds } from '../../model/figures';
 import { plural } from '../../model/format';
 import type { Row } from '../../model/service-map';
 import { inService, serviceOfNode, type ServiceID } from '../../model/services';
@@ -107,7 +107,7 @@ export function OperationNeighbours({ service, overview, row, range }: { service
                       <th scope="row"><div class="row-name">{c.name ? link(c) : <span class="quiet">No calling span</span>}</div></th>
                       <td class="number"><Count n={c.calls} of={from(c, time)}>{formatPercent(c.calls / list.reduce((sum, o) => sum + o.calls, 0))}</Count></td>
                       <td class="number"><ErrorShare of={c} spans={from(c, time)} /></td>
-                      <td class="number">{c.p95 === undefined ? '–' : formatSeconds(c.p95)}</td>
+                      <td class="number">{c.p95 === undefined ? '–' : formatPercentile(c.p95)}</td>
                     </tr>
                   ))}
                 </tbody>

@@ -8,7 +8,7 @@ import { ReleaseVerdict } from '../../components/verdict';
 import { UnlessHidden } from '../../components/hidden';
 import type { CountedSpans } from '../../model/counted';
 import { environmentWords, noEnvironment } from '../../model/environments';
-import { clockTime, formatCalls, formatSeconds } from '../../model/figures';
+import { clockTime, formatCalls, formatPercentile } from '../../model/figures';
 import { inService, type ServiceID } from '../../model/services';
 import { serviceSubject } from '../../model/subject';
 import { ofVersion, spanset } from '../../model/traceql';
@@ -64,7 +64,7 @@ function List({ service, spans = inService(service), all, range }: Props & { all
               </th>
               <td class="number"><Count n={v.calls} of={callsIn(v)} params={placeOf(v)}>{formatCalls(v)}</Count></td>
               <td class="number"><ErrorShare of={v} spans={callsIn(v)} params={placeOf(v)} /><OtherOutcomes of={v} spans={callsIn(v)} params={placeOf(v)} /></td>
-              {[formatSeconds(v.p50), formatSeconds(v.p95)].map((f, i) => <td key={i} class="number">{f}</td>)}
+              {[formatPercentile(v.p50), formatPercentile(v.p95)].map((f, i) => <td key={i} class="number">{f}</td>)}
             </tr>
             {checked.includes(v) && <tr class="checked"><td colSpan={5}><ReleaseVerdict of={releaseOf(v)} range={range} isOneOfMany /></td></tr>}
           </tbody>
