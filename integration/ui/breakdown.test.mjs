@@ -63,7 +63,7 @@ test('parallel work counts once, a sample is named, and the keyboard and the add
   const flame = page.getByRole('group', { name: 'Flame graph: All requests' });
   const audit = flame.getByRole('button', { name: /^audit / });
   await flame.waitFor();
-  assert.match(await words(panel(page, 'Flame graph')), /A sample of 150 requests out of about \d+\. Shares are accurate to ±[\d.]+ percentage points, with 95 % confidence\. Clew reads at most 150 traces and 500\s000 spans/);
+  assert.match(await words(panel(page, 'Flame graph')), /A sample of 150 requests out of about \d+\. Shares are accurate to ±[\d.]+ percentage points, with 95 % confidence\. Clew reads at most 150 traces\./);
   assert.equal(await audit.count(), 0);
   await page.getByRole('button', { name: 'All work' }).click();
   await audit.waitFor();

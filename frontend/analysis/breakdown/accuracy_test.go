@@ -200,6 +200,10 @@ func TestSizeOfSample(t *testing.T) {
 			t.Errorf("margin %v: %d traces, with an error of %v", req.Margin, read, s.worstError(a))
 		}
 	}
+	req.Margin, req.MaxTraces = 0.1, traces/2
+	if got := s.compute(req).Selection; !got.Sampled || got.Traces > traces/4 || got.Limit != "" {
+		t.Errorf("%+v, want a sample that its margin has ended", *got)
+	}
 	req.Margin = 0.0001
 	for _, req.Limits = range []Limits{{500, 100_000, 10}, {10_000, 1000, 10}} {
 		for _, req.WholeTraces = range []bool{false, true} {

@@ -31,6 +31,8 @@ type Side struct {
 	// Sampled is set if those traces are a sample of the matching ones. Slow and failed requests are more often in
 	// it, and count less to make up for that.
 	Sampled bool `json:"sampled"`
+	// Limit is set if a limit is why no more of them were read: that on the traces, or that on their spans.
+	Limit string `json:"limit,omitempty" enum:"traces,spans"`
 	// Margin is present for a sample. With 95 % confidence, the share of every node is at most this far from its share
 	// among all stored requests: 0.02 means 2 percentage points. It does not cover rare requests with a very large
 	// weight from a sampler, nor, if SearchedInPart is set, short bursts and rare, very long requests.

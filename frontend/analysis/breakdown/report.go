@@ -78,7 +78,7 @@ func (n *node) name() string {
 
 func (s *sideSums) report(of *sample) *Side {
 	return &Side{Query: of.Spans.String(), Start: of.Start.UnixMilli(), End: of.End.UnixMilli(),
-		Traces: s.traces, Requests: s.requests, Sampled: of.isSampled(), SearchedInPart: of.ofSomeRowGroups, Weighted: s.weighted,
+		Traces: s.traces, Requests: s.requests, Sampled: of.isSampled(), Limit: of.limit, SearchedInPart: of.ofSomeRowGroups, Weighted: s.weighted,
 		AllRequests: math.Round(s.weight / (1 - of.unread)), Duration: seconds(ratio(s.duration, s.weight)),
 		Margin: math.Ceil(of.margin*1e4) / 1e4, Skewed: s.skewed, TooLarge: s.tooLarge, Partial: s.cut}
 }

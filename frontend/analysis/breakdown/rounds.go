@@ -59,6 +59,9 @@ func (j *job) readEnough(ctx context.Context, side int, s *sample, timeShare flo
 	}
 	s.isReadInPart = len(drawn) < len(listed)
 	j.tree.sides[side].tooLarge += len(s.traces) - len(listed)
+	if s.isReadInPart || s.unread > 0 { // the margin or the time has ended the reading first
+		s.limit = ""
+	}
 	return nil
 }
 

@@ -113,6 +113,9 @@ type sample struct {
 	// ofSomeRowGroups is set if the search has left out row groups; see traceql.TraceFilter.MaxSpans.
 	ofSomeRowGroups bool
 
+	// limit is the Side.Limit that has kept traces out of the list.
+	limit string
+
 	// isReadInPart is set if only some of the traces were drawn.
 	isReadInPart bool
 	// unread is the share of its requests that there was no time to read.
@@ -277,6 +280,10 @@ func (s *sample) trim() bool {
 		if i == s.limits.MaxTraces || spans > s.limits.MaxSpans {
 			s.maxHash = max(s.traces[i].hash, 1) - 1
 			s.traces = slices.Delete(s.traces, i, len(s.traces))
+			s.limit = "spans"
+			if i == s.limits.MaxTraces {
+				s.limit = "traces"
+			}
 			return true
 		}
 	}

@@ -46,7 +46,7 @@ func TestSampleIsUniform(t *testing.T) {
 			req := l.request("{ }")
 			req.MaxTraces = limit
 			a := l.compute(req)
-			if s := a.Selection; !s.Sampled || s.Traces != limit || s.AllRequests < 0.9*traces || s.AllRequests > 1.1*traces {
+			if s := a.Selection; !s.Sampled || s.Traces != limit || s.Limit != "traces" || s.AllRequests < 0.9*traces || s.AllRequests > 1.1*traces {
 				t.Errorf("%+v, want a sample of %d from about %d", *s, limit, traces)
 			}
 			largest := slices.Sorted(slices.Values(hashes))[limit-1]
@@ -236,7 +236,7 @@ func TestLargeTraces(t *testing.T) {
 	l.Push("a", false)
 	req := l.request(`{ name = "root" }`)
 	req.MaxSpans = 1000
-	if s := l.compute(req).Selection; !s.Sampled || s.Traces != 10 {
+	if s := l.compute(req).Selection; !s.Sampled || s.Traces != 10 || s.Limit != "spans" {
 		t.Errorf("%+v, want a sample of 10 traces", *s)
 	}
 	req.Selection = l.request(`{ } | count() > 100`).Selection

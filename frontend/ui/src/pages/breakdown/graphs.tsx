@@ -75,7 +75,7 @@ function Coverage({ scene, side }: { scene: Scene; side: SideName }) {
   const which = of.requests === 0 ? 'No requests' : <>{of.sampled ? `A sample of ${read} out of about` : 'All'} {count}</>;
   const sentences = [
     of.margin && `Shares are accurate to ±${Math.ceil(of.margin * 1000) / 10} percentage points, ${of.searchedInPart ? 'unless the search missed a burst or a rare, long request' : 'with 95 % confidence'}.`,
-    of.sampled && `Clew reads at most ${plural(maxTraces, 'trace')} and ${plural(maxSpans, 'span')} (frontend.breakdown).`,
+    of.limit && `Clew reads at most ${of.limit === 'traces' ? plural(maxTraces, 'trace') : plural(maxSpans, 'span')}.`,
     of.searchedInPart && 'Clew searched only a random part of the spans in this time range. Choose a shorter time range to search all of them.',
     of.weighted && `A sampler has kept only some, so these are estimates${of.sampled ? '' : ` for about ${about}`}.`,
     of.skewed && `${plural(of.skewed, 'request')} with clock skew, which moves time from callees to their callers.`,
