@@ -47,6 +47,7 @@ test('addresses survive a round trip', () => {
     { service: 'a', tags: 'ord-1 "a b" "user name"=x' },
     { tags: 'half="written', minDuration: 'fast', limit: 'many' },
     { service: 'a', sameSpan: true },
+    { service: 'a', operation: 'all' },
     { service: 'a', q: '{ .b > 1 }', sameSpan: true },
     { tags: 'ord-1', q: '{ .b > 1 }' },
   ];

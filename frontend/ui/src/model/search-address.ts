@@ -27,7 +27,9 @@ export interface SearchAddress {
 /** usual is the lookback of a URL without a valid time range. */
 export function readAddress(p: URLSearchParams, usual = defaultLookback): SearchAddress {
   const text = (name: string): string => p.get(name)?.trim() ?? '';
-  // Older UIs of Jaeger wrote "-" for no service and "all" for any operation.
+  // Older UIs of Jaeger wrote "-" for no service and "all" for any operation. Only their links have empty fields, so
+  // in any other "all" is the name of an operation.
+  const isOfJaeger = ['minDuration', 'maxDuration'].some((name) => p.get(name) === '');
   const unless = (none: string, v: string): string => (v === none ? '' : v);
   const start = micros(p.get('start'));
   const end = micros(p.get('end'));
@@ -35,7 +37,7 @@ export function readAddress(p: URLSearchParams, usual = defaultLookback): Search
   const fixed = start !== null || end !== null;
   const form: SearchForm = {
     service: unless('-', text('service')),
-    operation: unless('all', text('operation')),
+    operation: isOfJaeger ? unless('all', text('operation')) : text('operation'),
     tags: readTags(p),
     minDuration: text('minDuration'),
     maxDuration: text('maxDuration'),
