@@ -40,6 +40,8 @@ type Overview struct {
 	UnknownAttributes genai.UnknownAttributes `json:"unknownAttributes,omitempty"`
 	// By has a table for each of model, service, user and conversation.
 	By map[string]*Table `json:"by"`
+	// End is the end of the time that was counted. It may shorten the last point.
+	End int64 `json:"end"`
 	// Point i starts at Start + i·Step. Step is in seconds.
 	Start  int64   `json:"start"`
 	Step   float64 `json:"step"`
@@ -120,7 +122,7 @@ func (s Source) Overview(ctx context.Context, r OverviewRequest) (*Overview, err
 	o := &overviewer{OverviewRequest: r, Source: s, account: memory.Of(ctx), step: stepOf(r.End.Sub(r.Start))}
 	o.prices = genai.NewPrices(s.Prices)
 	out := &o.out
-	*out = Overview{Total: &Row{}, Currency: s.Prices.Currency(), UnknownAttributes: genai.UnknownAttributes{}, By: map[string]*Table{}, Start: r.Start.UnixMilli(), Step: o.step.Seconds()}
+	*out = Overview{Total: &Row{}, Currency: s.Prices.Currency(), UnknownAttributes: genai.UnknownAttributes{}, By: map[string]*Table{}, Start: r.Start.UnixMilli(), End: r.End.UnixMilli(), Step: o.step.Seconds()}
 	for _, p := range []*[]float64{&out.Points.Calls, &out.Points.Errors, &out.Points.Input, &out.Points.Output, &out.Points.Cost} {
 		*p = make([]float64, (r.End.Sub(r.Start)-1)/o.step+1)
 	}

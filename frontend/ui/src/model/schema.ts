@@ -1191,6 +1191,11 @@ export interface components {
             /** Format: int64 */
             end: number;
             /**
+             * @description `limit` is set if a limit is why no more of them were read: that on the traces, or that on their spans.
+             * @enum {string}
+             */
+            limit?: "traces" | "spans";
+            /**
              * Format: double
              * @description `margin` is present for a sample. With 95 % confidence, the share of every node is at most this far from its share among all stored requests: 0.02 means 2 percentage points. It does not cover rare requests with a very large weight from a sampler, nor, if `searchedInPart` is set, short bursts and rare, very long requests.
              */
@@ -2766,6 +2771,11 @@ export interface components {
             currency: string;
             /** @description `cut` has one sentence for each limit that was reached. */
             cut?: string[];
+            /**
+             * Format: int64
+             * @description `end` is the end of the time that was counted. It may shorten the last point.
+             */
+            end: number;
             /**
              * Format: int64
              * @description `estimatedFrom` is the number of stored spans, if some were sampled.

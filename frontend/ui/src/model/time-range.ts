@@ -67,10 +67,11 @@ export const rangeBefore = (r: TimeRange): TimeRange => fixedRange(Math.max(2 * 
 /** "2026-03-04 14:00:05". */
 export const localTime = (ms: number): string => formatTime(BigInt(Math.round(ms)) * 1_000_000n).slice(0, 19);
 
-/** "last hour", "2026-03-04 14:00 to 14:30". */
+/** "last hour", "2026-03-04 14:00 to 14:30", "2026-03-04 14:00:07 to 14:22:07". */
 export function rangeWords(r: TimeRange): string {
   if (r.lookback) return lookbackWords(r.lookback);
-  const [from, to] = [r.from, r.to].map((ms) => localTime(ms).slice(0, r.to - r.from < 120e3 ? 19 : 16));
+  const hasSeconds = r.to - r.from < 120e3 || [r.from, r.to].some((ms) => !localTime(ms).endsWith(':00'));
+  const [from, to] = [r.from, r.to].map((ms) => localTime(ms).slice(0, hasSeconds ? 19 : 16));
   return `${from} to ${from.slice(0, 10) === to.slice(0, 10) ? to.slice(11) : to}`;
 }
 

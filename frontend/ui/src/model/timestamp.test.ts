@@ -1,12 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fixedRange, rangeUpTo, shifted, sinceStart, zoomedOut } from './time-range';
+import { fixedRange, rangeUpTo, rangeWords, shifted, sinceStart, zoomedOut } from './time-range';
 import { parseTimestamp } from './timestamp';
 
 process.env.TZ = 'Europe/Berlin';
 const at = Date.parse('2026-03-04T13:05:06Z');
 const hour = 3600e3;
 const now = at + 20 * hour;
+
+test('the words for a range have its seconds, if it has any', () => {
+  assert.equal(rangeWords(fixedRange(at, at + hour)), '2026-03-04 14:05:06 to 15:05:06');
+  assert.equal(rangeWords(fixedRange(at - 6000, at - 6000 + hour)), '2026-03-04 14:05 to 15:05');
+});
 
 test('timestamps are read as people bring them', () => {
   const whole = [

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import { getObjectives, type Objective } from '../../api/objectives';
+import { getObjectives, type Objective, type ObjectiveWindow } from '../../api/objectives';
 import { useCached } from '../../api/use-cached';
 import type { ShownRange } from '../../state/range';
 import { href, useEnvironment } from '../../state/router';
@@ -24,6 +24,9 @@ export const objectiveWords = (o: Objective): string =>
 
 export const objectiveHref = (o: Objective): string => href('/objective', { name: o.name });
 
+/** Reports whether some calls of a window are sampled. */
+export const isEstimate = (w?: ObjectiveWindow): boolean => w?.storedCalls !== undefined && Math.round(w.calls) > w.storedCalls;
+
 /** Shows an objective's remaining error budget. */
 export function Budget({ of }: { of: Objective }) {
   if (of.budgetLeft === undefined) return <span class="quiet">not yet known</span>;
@@ -31,7 +34,7 @@ export function Budget({ of }: { of: Objective }) {
   return (
     <span class={`budget ${of.budgetLeft <= 0 || firing ? 'bad' : ''}`} title={`${of.name}: ${objectiveWords(of)}`}>
       <span class="meter"><i style={{ width: `${Math.max(of.budgetLeft, 0) * 100}%` }} /></span>
-      {of.budgetLeft > 0 ? `${formatPercent(of.budgetLeft)} left` : 'used up'}{firing && ', alert firing'}
+      {of.budgetLeft > 0 ? `${isEstimate(of.total) ? '≈' : ''}${formatPercent(of.budgetLeft)} left` : 'used up'}{firing && ', alert firing'}
       {of.warnings?.length ? <span title={of.warnings.join('\n')}><Icon name="warning" /><span class="sr-only">{of.warnings.join(' ')}</span></span> : null}
     </span>
   );

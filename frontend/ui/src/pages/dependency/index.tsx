@@ -6,6 +6,7 @@ import { rangeHref, useRange, type ShownRange } from '../../state/range';
 import { useLocation } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
+import { CountedTime } from '../../components/counted-time';
 import { subjectHref } from '../../components/doors';
 import { Findings } from '../../components/overview/findings';
 import { Ended, ProblemTag } from '../../components/overview/rows-table';
@@ -15,7 +16,7 @@ import { useTitle } from '../../components/use-title';
 import { UnlessHidden } from '../../components/hidden';
 import { edgeSpans } from '../../model/counted';
 import { nodeSubject, serviceSubject, type DependencySubject } from '../../model/subject';
-import { rangeWords } from '../../model/time-range';
+import { rangeWords, type Counted } from '../../model/time-range';
 import { isUnhealthy } from '../../model/trouble';
 import { markedNode } from '../map/problems';
 import { kindWords, troubleText } from '../map/words';
@@ -40,7 +41,7 @@ export default function DependencyPage() {
       {(d) => (d.node ? <Details of={d} found={health} range={range} /> : <List of={d} found={health} wanted={name} range={range} />)}
     </Answered>
   );
-  if (!name) return <AllDependencies>{content}</AllDependencies>;
+  if (!name) return <AllDependencies time={found.state === 'loaded' ? found.answer.value : undefined}>{content}</AllDependencies>;
   const d = found.state === 'loaded' && found.answer.value.node ? found.answer.value : undefined;
   const subject: DependencySubject = { of: 'dependency', name, kind };
   const node = d && markedNode(d.node, health.known);
@@ -69,12 +70,13 @@ export default function DependencyPage() {
 
 const incidentsOf = ({ node }: Dependency, found: Found) => found.list.filter((f) => [f.dependency, f.peer].some((name) => name === node.name || (name && name === node.peer)));
 
-function AllDependencies({ children }: { children: ComponentChildren }) {
+function AllDependencies({ time, children }: { time?: Counted; children: ComponentChildren }) {
   useTitle('Dependencies');
   return (
     <div class="page dependency">
       <header class="page-head">
         <h1>Dependencies</h1>
+        {time && <CountedTime of={time} />}
         <nav class="page-links" aria-label="Other pages"><a class="button" href={rangeHref('/map')}>Map</a></nav>
       </header>
       {children}

@@ -6,6 +6,7 @@ import { rangeHref, type ShownRange } from '../../state/range';
 import { href } from '../../state/router';
 import { alertHref } from '../../components/alert-link';
 import { CopyButton } from '../../components/copy-button';
+import { CountedTime } from '../../components/counted-time';
 import { subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { ServiceName } from '../../components/service-name';
@@ -51,7 +52,7 @@ export function GroupView({ group: g, apart, all, range }: { group: ErrorGroup; 
         </div>
       </div>
       <section class="panel error-chart">
-        <div class="panel-head"><h2><GroupCount n={g.count} group={g} all={all}>{plural(g.count, 'span')}</GroupCount></h2><Estimated from={g.storedCount} /><p class="quiet">{historyOf(g, all)} The latest was at {clockTime(g.last)}.</p></div>
+        <div class="panel-head"><h2><GroupCount n={g.count} group={g} all={all}>{plural(g.count, 'span')}</GroupCount></h2><CountedTime of={{ start: all.countedFrom ?? all.start, end: all.end }} /><Estimated from={g.storedCount} /><p class="quiet">{historyOf(g, all)} The latest was at {clockTime(g.last)}.</p></div>
         <TimeChart label={`Spans in each ${formatDuration(all.step * 1e9)}, over time`} start={all.start} step={all.step * 1000} marks={marks} format={(n) => (Number.isInteger(n) ? groupDigits(n) : '')}
           lines={[{ name: 'spans', values: countedPoints(g, all), color: hasStopped(g, all) ? 'var(--ink-2)' : 'var(--error)', filled: true }]} alert={g.logged ? undefined : alertHref({ of: 'spans', q: g.query, name: titleOf(g) }, 'count')} />
       </section>

@@ -6,6 +6,7 @@ import { namespaces as visible } from '../../state/login';
 import { useShortcuts } from '../../state/keyboard';
 import { rangeHref, type ShownRange } from '../../state/range';
 import { navigate, setQuery, useLocation } from '../../state/router';
+import { CountedTime } from '../../components/counted-time';
 import { Estimated } from '../../components/estimated';
 import { useGradual } from '../../components/use-gradual';
 import { useTitle } from '../../components/use-title';
@@ -43,6 +44,7 @@ export function ListHead({ all, label: service }: { all?: ErrorGroups; label: st
     <div class="page-head">
       {isTab ? <h2 class="sr-only">Errors</h2> : <h1>Errors</h1>}
       <p class="errors-sum">
+        {all && <CountedTime of={{ start: all.countedFrom ?? all.start, end: all.end }} />}
         {all && spans > 0 && <span class="quiet"><GroupCount n={spans} all={all}>{plural(spans, 'span')}</GroupCount> in {plural(groups.length, 'group')}</span>}
         {fresh > 0 && <span class="bad">{fresh} new</span>}
         {back > 0 && <span class="errors-returned">{back} returned</span>}

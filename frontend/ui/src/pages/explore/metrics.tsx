@@ -88,6 +88,8 @@ function whyEmpty(query: string): string {
 function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
   const quantity = quantityOf(of.query);
   const all = ranked(of.series, of.columns, quantity, of.totals);
+  const wantsLowest = words(of.query).some((t) => t.text === 'bottomk');
+  if (wantsLowest) all.reverse();
   const unit = unitOf(of.query);
   // A division has only the groups that both of its sides have.
   const hidesGroups = unit === 'ratio' && Boolean(readMeasure(of.query)?.by);
@@ -132,7 +134,7 @@ function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
       </div>
       {quantity === 'amount' && hasShortColumn && <p class="explore-note quiet">A point covers {formatDuration(step * 1e6)}. The first and the last have only the part that is in the time range.</p>}
       {hidesGroups && <p class="explore-note quiet">A group without any errors has no line.</p>}
-      {all.length > mostLines && <p class="explore-note quiet">These are the {mostLines} of {groupDigits(all.length)} series with the {quantity === 'level' ? 'highest peaks' : 'largest totals'}. Add a filter, or <code>| bottomk({mostLines})</code>, to see others.</p>}
+      {all.length > mostLines && <p class="explore-note quiet">These are the {mostLines} of {groupDigits(all.length)} series with the {wantsLowest ? 'lowest' : 'highest'} {quantity === 'level' ? 'peaks' : 'totals'}. Add a filter{!wantsLowest && <>, or <code>| bottomk({mostLines})</code>,</>} to see others.</p>}
     </>
   );
 }

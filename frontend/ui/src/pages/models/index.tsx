@@ -8,6 +8,7 @@ import { alertHref } from '../../components/alert-link';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { Conversation } from '../../components/conversation';
+import { CountedTime } from '../../components/counted-time';
 import { Estimated } from '../../components/estimated';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { CostGaps, UsageFacts } from '../../components/usage-facts';
@@ -63,6 +64,7 @@ function Usage() {
         {only.map(([name, value]) => (
           <a key={name} class="button models-filter" href={modelsHref({ [name]: '' })} title="Remove this filter">{name}: <bdi>{value}</bdi> ×</a>
         ))}
+        {loaded && <CountedTime of={loaded} />}
         <Estimated from={loaded?.estimatedFrom} />
       </div>
       <Answered of={got} what="the usage of models">

@@ -19,11 +19,11 @@ export function modelsHref(changes: Record<string, string>): string {
 }
 
 /** Returns the calls that the page counts, or those of one row. */
-export function modelCalls({ start, step, points }: Overview, row: Partial<Record<Dimension, string>> = {}): CountedSpans {
+export function modelCalls({ start, end }: Overview, row: Partial<Record<Dimension, string>> = {}): CountedSpans {
   const { query } = currentLocation();
   const only = { ...Object.fromEntries(filters.flatMap((name) => (query.get(name) ? [[name, query.get(name)!]] : []))), ...row };
   const what = ['model calls', ...Object.entries(only).map(([name, value]) => `${name} ${value || 'not recorded'}`)].join(', ');
-  return { only: { llm: 'true', ...only }, what, time: { start, end: start + points.calls.length * step * 1000 } };
+  return { only: { llm: 'true', ...only }, what, time: { start, end } };
 }
 
 /** The usage by the dimension that the URL names. */

@@ -3,8 +3,9 @@ import { href, useLocation } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { subjectHref } from '../../components/doors';
+import { Estimated } from '../../components/estimated';
 import { Message } from '../../components/message';
-import { Budget, objectiveWords } from '../../components/overview/budget';
+import { Budget, isEstimate, objectiveWords } from '../../components/overview/budget';
 import { Muted } from '../../components/overview/muted';
 import { TimeChart } from '../../components/time-chart';
 import { useTitle } from '../../components/use-title';
@@ -49,6 +50,7 @@ function Details({ rule, of: o, mayEdit }: { rule: Rule; of: Objective; mayEdit:
         <State of={rule.state} />
         <Muted by={rule.mutes} />
         <Receivers routing={rule.routing} />
+        <Estimated from={isEstimate(o.total) ? o.total?.storedCalls : 0} />
         <p class="quiet">
           <a href={subjectHref(subjectOf(o), 'overview', o.environment ? { environment: o.environment } : {})}><bdi>{[o.service, o.operation ?? o.normalizedOperation].filter(Boolean).join(' › ')}</bdi></a>
           : {objectiveWords(o)}

@@ -1,6 +1,6 @@
 import type { Objective, ObjectiveWindow } from '../../api/objectives';
 import { Count } from '../../components/doors';
-import { formatNumber } from '../../model/figures';
+import { clockRange, formatNumber } from '../../model/figures';
 import { serviceSubject, type ServiceSubject } from '../../model/subject';
 import { fixedRange } from '../../model/time-range';
 import { failedCondition, ofOperation, ofService, quote, spanset } from '../../model/traceql';
@@ -21,6 +21,7 @@ const callsOf = (o: Objective, ...more: string[]): string => spanset(
 export function Windows({ of: o }: { of: Objective }) {
   if (!o.total?.calls) return null;
   const windows = [...(o.windows ?? []).filter((w) => w.window !== o.window), o.total];
+  const until = Date.parse(o.until ?? '');
   const failed = failedCondition(false);
   // The server knows which spans are requests, and which of those have failed.
   const requests = o.requests ? { service: o.service, incoming: 'true' } : undefined;
@@ -29,7 +30,7 @@ export function Windows({ of: o }: { of: Objective }) {
   if (o.fasterThanSeconds) columns.push(['Slow', 'slow', 'slow calls', callsOf(o, `duration >= ${Math.round(o.fasterThanSeconds * 1e9)}ns`, o.ignoreErrors || o.requests ? '' : `!(${failed})`)]);
   const count = (w: ObjectiveWindow, of: 'calls' | 'failed' | 'slow', what: string, q: string) => {
     const only = requests && of === 'slow' && !o.ignoreErrors ? { ...requests, exceptFailed: 'true' } : requests;
-    const time = { start: Date.parse(w.from), end: Date.parse(o.until ?? '') };
+    const time = { start: Date.parse(w.from), end: until };
     return <Count n={w[of]} of={{ subject: subjectOf(o), q, only, what, time, failed: o.requests && of === 'failed' }} params={{ environment: o.environment ?? '' }} range={fixedRange(time.start, time.end)} />;
   };
   return (
@@ -38,12 +39,13 @@ export function Windows({ of: o }: { of: Objective }) {
       <div class="figures-frame">
         <table class="figures">
           <thead>
-            <tr><th scope="col">In the last</th>{[...columns.map(([title]) => title), 'Burn rate'].map((title) => <th key={title} scope="col" class="number">{title}</th>)}</tr>
+            <tr><th scope="col">In the last</th><th scope="col">Time</th>{[...columns.map(([title]) => title), 'Burn rate'].map((title) => <th key={title} scope="col" class="number">{title}</th>)}</tr>
           </thead>
           <tbody>
             {windows.map((w) => (
               <tr key={w.window}>
                 <th scope="row">{w.window}{w.incomplete && <span class="quiet" title={w.incomplete}> (incomplete)</span>}</th>
+                <td class="quiet">{clockRange(Date.parse(w.from), until)}</td>
                 {columns.map(([title, of, what, q]) => <td key={title} class="number">{count(w, of, what, q)}</td>)}
                 <td class={`number ${w.burnRate > 1 ? 'bad' : ''}`}>{formatNumber(w.burnRate)}</td>
               </tr>

@@ -6,6 +6,7 @@ import { useNamespaces } from '../../state/namespaces';
 import { rangeHref, refresh, useRange, type ShownRange } from '../../state/range';
 import { currentEnvironment, setQuery, useLocation } from '../../state/router';
 import { Answered } from '../../components/answered';
+import { CountedTime } from '../../components/counted-time';
 import { Estimated } from '../../components/estimated';
 import { Loading, Message } from '../../components/message';
 import { getSenders, NoSpansYet } from '../../components/no-spans';
@@ -61,8 +62,9 @@ function List({ overview, known, range, marks }: { overview: Overview; known: Kn
     <section class="panel" aria-label="Services">
       <div class="panel-head">
         <h2>{plural(others.length + (overview.omitted ?? 0), 'service')}</h2>
+        <CountedTime of={overview} />
         <p class="quiet">
-          {compared ? 'The columns cover the time range. Changes are from the previous period.' : 'The previous period has too few spans to compare with.'}
+          {compared ? 'Changes are from the previous period.' : 'The previous period has too few spans to compare with.'}
           {overview.shortened && ` Since ${clockTime(overview.start)}: the time range exceeds this tenant’s limit.`}
           {overview.omitted ? ` The ${groupDigits(overview.omitted)} with the fewest calls are left out.` : ''}
         </p>

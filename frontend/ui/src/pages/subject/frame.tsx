@@ -4,6 +4,7 @@ import { severalEnvironments } from '../../state/environments';
 import { setEnvironment, useEnvironment, useLocation } from '../../state/router';
 import { useStore } from '../../state/store';
 import { Answered } from '../../components/answered';
+import { CountedTime } from '../../components/counted-time';
 import { Count, subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { Loading } from '../../components/message';
@@ -92,6 +93,7 @@ function Totals({ subject, of, time }: { subject: Subject; of: Health; time: Cou
     <p class="subject-totals">
       <Count n={now.calls} of={{ subject, time }}>{plural(now.calls, subject.of === 'dependency' && subject.kind === 'queue' ? 'message' : 'call')}</Count>
       {now.errors > 0 && <Count n={now.errors} of={{ subject, time, failed: true }} class={marksFigure(of, 'failing') ? 'bad' : ''}>{plural(now.errors, 'error')}</Count>}
+      <CountedTime of={time} />
       <Estimated from={now.stored?.calls} />
     </p>
   );
