@@ -40,7 +40,7 @@ var intendedDifferences = []intendedDifference{
 	{`^GET /api/clew/usage`, `changed \.body\.savings\[\d\]\.config`, `logs:\\n    mode: enabled`, "following the advice costs no text of log records"},
 	{request: `^GET /api/clew/usage`, what: `changed \.body\.(blocks\.bytes|.*\.storedBytes|savings\[\d\]\.share|by\.attribute\.rows\[IDs, .*\]\.serviceShare)`,
 		reason: "the index of each block has 32 more bytes, for the section of the values inside maps"},
-	{request: `^GET /api/clew/llm `, what: `added \.body\.end`, reason: "the page names the time that it has counted"},
+	{request: `^GET /api/clew/llm |^MCP get-llm-usage`, what: `added \.body(\.result\.content\[0\]\.text)?\.end`, reason: "the page names the time that it has counted"},
 	{request: `/sampling\b`, what: `changed \.body\.probabilisticSampling\.samplingRate`, values: `^0\.001 to 1$`, reason: "clients keep every trace by default"},
 	{request: `/GetSamplingStrategy$`, what: `removed \.body\.2\[fca9f1d24d62503f\]|added \.body\.2\[000000000000f03f\]`, reason: "the same over gRPC, whose answer has the rate as a double"},
 	{request: `^GET /api/clew/errors `, what: `removed \.body\.groups\[\w+\]\.formerId`, reason: "a group has one ID"},
