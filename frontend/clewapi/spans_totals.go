@@ -74,8 +74,8 @@ func (c *spanCount) countFromRollups(ctx context.Context) error {
 }
 
 // total applies a counting function to the spans of a query that start in [Start, End), as those of a search do.
-// Metrics cover (Start, End], so it moves the range back by a nanosecond. Rollups cannot answer for such a range. So
-// where each span counts by itself, it corrects the two ends instead.
+// Metrics cover (Start, End], so it moves the range back by a nanosecond. Rollups answer for such a range only if it
+// is long. So where each span counts by itself, it corrects the two ends instead.
 func (c *spanCount) total(ctx context.Context, query, function string) (sum float64, err error) {
 	selected, err := traceql.Parse(query)
 	if err != nil {

@@ -51,7 +51,7 @@ async function rows(name) {
 
 test('the page of an operation shows only that operation, and its charts stop where it has no calls', async () => {
   await f.open(ofOperation('OrderService/PlaceOrder'));
-  assert.match((await rows('Callers')).join('|'), /^storefront-gateway 100 % 1\d % (89|90)[\d.]* ms$/);
+  assert.match((await rows('Callers')).join('|'), /^storefront-gateway 100 % 1\d % ≈(89|90)[\d.]* ms$/);
   assert.deepEqual(await rows('Callees'), ['payment-processor RemoteService/Invoke 1 0 % 50 ms', 'mail-dispatcher process confirmations 1 0 % 20 ms', 'INSERT order_lines 1 0 % 10 ms']);
   await panel('Incidents').getByText('no stock').first().waitFor();
   await picture('operation');

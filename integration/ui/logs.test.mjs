@@ -118,7 +118,7 @@ test('Errors shows logged exceptions, and those of successful requests apart', a
   await page.goto(`${app}/errors?service=till`);
   const handled = page.getByRole('region', { name: 'Logged in successful requests' });
   await handled.waitFor();
-  assert.match(await page.locator('.errors-sum').innerText(), /^1 span in 1 group/);
+  assert.match(await page.locator('.errors-sum').innerText(), /\s1 span in 1 group/);
   await page.locator('.errors-below').getByText('· logged').waitFor();
   await handled.getByRole('link', { name: /IllegalStateException/ }).click();
   await page.locator('.error-stack mark').getByText('Price.java:4').waitFor();

@@ -72,11 +72,21 @@ func isGrouped(x traceql.MetricsExpr) bool {
 	return false
 }
 
-// addsUp reports whether the sum of an expression's points means something. That of maxima, quantiles or ratios says
-// mostly how often a group has spans.
+// addsUp reports whether the sum of an expression's points means something. That of maxima, quantiles, ratios or
+// distinct values says mostly how often a group has spans.
 func addsUp(x traceql.MetricsExpr) bool {
-	p, ok := x.(*traceql.MetricsPipeline)
-	return ok && !slices.Contains([]traceql.MetricsFunc{traceql.MinOverTime, traceql.MaxOverTime, traceql.AvgOverTime, traceql.QuantileOverTime}, p.Func)
+	switch x := x.(type) {
+	case *traceql.MetricsPipeline:
+		levels := []traceql.MetricsFunc{traceql.MinOverTime, traceql.MaxOverTime, traceql.AvgOverTime, traceql.QuantileOverTime, traceql.CountDistinctOverTime}
+		return !slices.Contains(levels, x.Func)
+	case *traceql.MetricsOp: // with a number, it is the same measure in another unit
+		if _, ok := x.L.(*traceql.Literal); ok {
+			return addsUp(x.R)
+		}
+		_, ok := x.R.(*traceql.Literal)
+		return ok && addsUp(x.L)
+	}
+	return false
 }
 
 func (e *evaluation) beginStep() {

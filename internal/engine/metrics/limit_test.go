@@ -268,6 +268,7 @@ func TestPageFollowsTheMeasure(t *testing.T) {
 		`({} | sum_over_time(duration) by (name)) / ({} | count_over_time() by (name))`: "rare",
 		`{} | min_over_time(duration) by (name) | bottomk(2)`:                           "steady",
 		`{} | sum_over_time(duration) by (name)`:                                        "steady",
+		`({} | sum_over_time(duration) by (name)) * 1000`:                               "steady",
 	} {
 		m := metricsOf(t, query, func(r *traceql.MetricsRequest) { r.End, r.Step, r.MaxSeries = enginetest.Hour+40e9, 1e9, 1 })
 		if err := m.Observe(derivedtest.Context(t), enginetest.BatchOf(t, spans), nil); err != nil {

@@ -77,7 +77,7 @@ export async function getHeat(spans: string, c: Columns, counting: Promise<Count
   const how = await counting;
   const { key, value } = failureLabel(how);
   const query = `${spans} | histogram_over_time(duration) by (${key})`;
-  const [stored, estimate] = await Promise.all([getSeries(query, c, signal), how.sampled ? getSeries(weighted(query, how), c, signal) : null]);
+  const [stored, estimate] = await Promise.all([getSeries(query, c, signal), how.sampled === false ? null : getSeries(weighted(query, how), c, signal)]);
   const bucketsOf = (a: Answer<Metrics>): Bucket[] => a.value.series.map((s) => ({
     upTo: Number(labelText(s.labels, '__bucket')), failed: labelText(s.labels, key) === value, counts: s.values.map((n) => n ?? 0),
   }));

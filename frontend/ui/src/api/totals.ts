@@ -4,25 +4,25 @@ import { getJSON } from './http';
 
 /** What the TraceQL queries of a time range need in order to count as the other pages do. */
 export interface Counting {
-  /** Some spans are sampled, so counts need weights. */
-  sampled: boolean;
+  /** Some spans are sampled, so counts need weights. It is absent if that is not known. */
+  sampled?: boolean;
   /** The status of some spans does not say whether they have failed. */
   byOutcome: boolean;
 }
 
-/** Asks the rollups, which costs far less than always running the additional queries. If that fails, queries count
- * stored spans by their status. */
+/** Asks the rollups, which costs far less than always running the additional queries. If that fails, they are
+ * run anyway. */
 export async function getCounting(range: { from: number; to: number }): Promise<Counting> {
   try {
     const { value } = await getJSON<api.TotalsResponse>('api/clew/totals', rangeParams(range));
     return { sampled: value.sampledSpans > 0, byOutcome: Boolean(value.byOutcome) };
   } catch {
-    return { sampled: false, byOutcome: false };
+    return { byOutcome: true };
   }
 }
 
-/** Adds the hint that weighs sampled spans to a metrics query, if there are such spans. */
-export const weighted = (query: string, c: Pick<Counting, 'sampled'>): string => (c.sampled ? `${query} with (extrapolate=true)` : query);
+/** Adds the hint that weighs sampled spans to a metrics query, unless there are none. */
+export const weighted = (query: string, c: Pick<Counting, 'sampled'>): string => (c.sampled === false ? query : `${query} with (extrapolate=true)`);
 
 /** Returns the field to group by in order to tell failed spans from others, and the value that those have. */
 export const failureLabel = (c: Pick<Counting, 'byOutcome'>): { key: string; value: string } =>

@@ -33,7 +33,8 @@ test('series are ranked by what they measure', () => {
 test('steady traffic has no drop in the short columns, and a burst in one counts', () => {
   assert.deepEqual(statisticsOf([2, 8, 8, 2], columns, 'amount'), { lowest: 8, mean: 8, highest: 8, size: 20 });
   assert.deepEqual(statisticsOf([0, 0, 0, 50], columns, 'amount'), { lowest: 0, mean: 20, highest: 50, size: 50 });
-  assert.deepEqual(statisticsOf([0, 8, 8, 16], columns, 'rate'), { lowest: 8, mean: 8, highest: 16, size: 20 });
+  assert.deepEqual(statisticsOf([0, 8, 8, 16], columns, 'rate'), { lowest: 8, mean: 8, highest: 9.6, size: 20 });
+  assert.deepEqual(ranked([of('one early span', 4, 0, 0, 0)], columns, 'rate')[0].values, [0.8, 0, 0, 0]);
   assert.deepEqual(statisticsOf([1, 2, null, 6], columns, 'level'), { lowest: 1, mean: 3, highest: 6, size: 6 });
 });
 

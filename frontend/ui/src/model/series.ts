@@ -100,16 +100,28 @@ export interface Statistics {
   size: number;
 }
 
+/** Returns the values to draw. A rate in a short column is that of the column together with its neighbour, because one
+ * span in a few milliseconds is no peak. */
+function steadied(values: Series['values'], c: Columns, quantity: Quantity): Series['values'] {
+  if (quantity !== 'rate' || c.count < 2) return values;
+  return values.map((value, column) => {
+    const next = column === 0 ? 1 : column - 1;
+    const [own, other] = [lengthOf(c, column), lengthOf(c, next)];
+    return value === null || own === 1 ? value : (value * own + (values[next] ?? 0) * other) / (own + other);
+  });
+}
+
 /** Returns the statistics of a series that has a value. A short column is no drop, and weighs less in a mean. */
 export function statisticsOf(values: Series['values'], c: Columns, quantity: Quantity): Statistics {
   const points = values.flatMap((value, column) => (value === null ? [] : [{ value, length: quantity === 'level' ? 1 : lengthOf(c, column) }]));
   const whole = points.filter((p) => p.length === 1);
   const amounts = points.map((p) => (quantity === 'rate' ? p.value * p.length : p.value));
-  const [lowest, highest] = [Math.min(...(whole.length > 0 ? whole : points).map((p) => p.value)), Math.max(...points.map((p) => p.value))];
+  const drawn = steadied(values, c, quantity).filter((value) => value !== null);
+  const [lowest, highest] = [Math.min(...(whole.length > 0 ? whole.map((p) => p.value) : drawn)), Math.max(...drawn)];
   const mean = sum(amounts) / sum(points.map((p) => p.length));
   const sizes = amounts.map(Math.abs);
   // A sum has no value without spans, so its only one may be that of a short column.
-  return { lowest, mean: Math.min(mean, highest), highest, size: quantity === 'level' ? Math.max(...sizes) : sum(sizes) };
+  return { lowest, mean: quantity === 'amount' ? Math.min(mean, highest) : mean, highest, size: quantity === 'level' ? Math.max(...sizes) : sum(sizes) };
 }
 
 /** Returns the series that have a value, the largest first. totals has the values for the whole range, if the columns
@@ -117,6 +129,6 @@ export function statisticsOf(values: Series['values'], c: Columns, quantity: Qua
 export function ranked(series: Series[], c: Columns, quantity: Quantity, totals: Series[] = []): (Series & Statistics & { total?: number })[] {
   const byKey = new Map(totals.map((s) => [keyOf(s), s.values[0] ?? undefined]));
   return series.filter((s) => s.values.some((v) => v !== null))
-    .map((s) => ({ ...s, ...statisticsOf(s.values, c, quantity), total: byKey.get(keyOf(s)) }))
+    .map((s) => ({ ...s, values: steadied(s.values, c, quantity), ...statisticsOf(s.values, c, quantity), total: byKey.get(keyOf(s)) }))
     .sort((a, b) => (b.total ?? 0) - (a.total ?? 0) || b.size - a.size || b.mean - a.mean);
 }

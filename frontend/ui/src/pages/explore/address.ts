@@ -4,7 +4,7 @@
 //   diffStart, diffEnd   bounds on the selection's start time, in microseconds
 //   by                   the field to group by
 //   rows, all, live      the list length; whether all attributes are shown; live mode
-import { refresh, refreshIfStale, usualLookback } from '../../state/range';
+import { refresh, usualLookback } from '../../state/range';
 import { currentLocation, href, navigate } from '../../state/router';
 import type { Columns } from '../../model/columns';
 import type { Selection } from '../../model/selection';
@@ -48,7 +48,7 @@ export function change(changes: Record<string, string>): void {
     else next.delete(name);
   }
   if (next.toString() === query.toString()) return;
-  if (next.get('q') !== query.get('q')) refreshIfStale(); // all panels load again anyway
+  if (next.get('q') !== query.get('q')) refresh(); // all panels load again anyway
   const y = window.scrollY;
   navigate(href(path, next));
   window.scrollTo(0, y);

@@ -9,7 +9,7 @@ import { getSyntaxError } from '../../api/span-matches';
 import { getCounting } from '../../api/totals';
 import { useCached } from '../../api/use-cached';
 import { refresh, useRange } from '../../state/range';
-import { useLocation } from '../../state/router';
+import { currentLocation, useLocation } from '../../state/router';
 import { useStore } from '../../state/store';
 import { hidesOwnService } from '../../components/tenant';
 import { useTitle } from '../../components/use-title';
@@ -23,6 +23,8 @@ import { narrow, queryParts, withSpans } from '../../model/traceql-query';
 const slowRefreshEvery = 30_000;
 
 export default function Page() {
+  // Explore ends exactly at now, so it would lack the newest spans that the previous page has shown.
+  useMemo(() => currentLocation().walked || refresh(), []);
   const range = useRange();
   const usual = useStore(hidesOwnService) ? otherSpans : '';
   const view = readView(useLocation().query, usual);

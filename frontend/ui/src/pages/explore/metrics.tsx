@@ -20,7 +20,7 @@ import { isDuration } from '../../model/traceql-query';
 import { spell, splitAt, words } from '../../model/traceql-tokens';
 
 /** Series with the query that produced them. The last result stays visible while a new query loads. */
-export type Drawn = Metrics & { query: string; columns: Columns; sampled: boolean; totals?: Series[] };
+export type Drawn = Metrics & { query: string; columns: Columns; sampled?: boolean; totals?: Series[] };
 
 /** More lines cannot be told apart. */
 const mostLines = 12;
@@ -107,6 +107,7 @@ function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
   const alert = all[0].labels[0]?.key === '__meta_type' ? undefined : alertHref({ of: 'query', q: of.query, unit });
   const { step, count } = of.columns;
   const hasShortColumn = lengthOf(of.columns, 0) < 1 || lengthOf(of.columns, count - 1) < 1;
+  const lacksValues = of.series.some((s) => s.labels[0]?.key === '__meta_error');
   const headings = ['Lowest', 'Mean', 'Highest', ...(of.totals ? ['Whole range'] : [])];
   return (
     <>
@@ -132,7 +133,12 @@ function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
           </tbody>
         </table>
       </div>
-      {quantity === 'amount' && hasShortColumn && <p class="explore-note quiet">A point covers {formatDuration(step * 1e6)}. The first and the last have only the part that is in the time range.</p>}
+      {quantity !== 'level' && hasShortColumn && (
+        <p class="explore-note quiet">
+          A point covers {formatDuration(step * 1e6)}. The first and the last have only the part that is in the time range{quantity === 'rate' && ', and are averaged with their neighbours'}.
+        </p>
+      )}
+      {lacksValues && <p class="explore-note quiet">Some attributes have more values than compare() returns, so a series can lack some of its points.</p>}
       {hidesGroups && <p class="explore-note quiet">A group without any errors has no line.</p>}
       {all.length > mostLines && <p class="explore-note quiet">These are the {mostLines} of {groupDigits(all.length)} series with the {wantsLowest ? 'lowest' : 'highest'} {quantity === 'level' ? 'peaks' : 'totals'}. Add a filter{!wantsLowest && <>, or <code>| bottomk({mostLines})</code>,</>} to see others.</p>}
     </>

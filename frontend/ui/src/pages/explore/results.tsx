@@ -59,10 +59,11 @@ async function getDrawn({ query, columns, counting }: Scene, signal: AbortSignal
     measured?.measure === 'distinct' ? getTotals(query, columns, signal) : undefined,
     measured?.measure === 'errors' && measured.by ? getSeries(measureQuery({ ...measured, measure: 'rate' }), columns, signal) : undefined,
   ]);
+  const { cut, incomplete } = lacksOf([steps, totals ?? steps, spans ?? steps]);
   let { series } = steps.value;
-  if (spans) series = withZeroRatios(series, spans.value.series);
-  else if (hasZeros(query) && !steps.value.cut) series = series.map((s) => ({ ...s, values: s.values.map((v) => v ?? 0) }));
-  const { cut, incomplete } = lacksOf([steps, totals ?? steps]);
+  // Where a limit has cut a series, its values are unknown, and not 0.
+  if (spans && !cut) series = withZeroRatios(series, spans.value.series);
+  else if (hasZeros(query) && !cut) series = series.map((s) => ({ ...s, values: s.values.map((v) => v ?? 0) }));
   const inexact = totals?.value.inexact ?? steps.value.inexact;
   return { value: { series, cut, inexact, query, columns, sampled, totals: totals?.value.series }, incomplete };
 }
