@@ -36,10 +36,10 @@ test('of a whole list only its time is counted', () => {
     const q = countedQuery(emptyForm, { at, more, list: starts.map((ms) => ({ start: BigInt(ms) * 1_000_000n, duration: 5e6 })) });
     return [q.startMin - at, q.startMax! - at];
   };
-  assert.deepEqual(range(true, at - 100), [-3_600_000, 0]);
+  assert.deepEqual(range(true, at - 100), [-3_600_000, -1]);
   assert.deepEqual(range(false, at - 100, at - 900), [-901, -94]);
-  assert.deepEqual(range(false, 1, at + 50), [-3_600_000, 0]);
-  assert.deepEqual(range(false, at + 50), [-1, 0]);
+  assert.deepEqual(range(false, 1, at + 50), [-3_600_000, -1]);
+  assert.deepEqual(range(false, at + 50), [-2, -1]);
 });
 
 test('long values show where they differ', () => {

@@ -69,7 +69,8 @@ interface Listed {
 /** Returns the query for the spans behind a list. If the list has all traces, only their time needs to be read. */
 export function countedQuery(form: SearchForm, { list, more, at }: Listed): SummaryQuery {
   const query = checkForm(form, at).query!;
-  const startMax = query.startMax ?? at;
+  // startMax is included, and a millisecond more than a day would be counted only in part.
+  const startMax = query.startMax ?? at - 1;
   if (more) return { ...query, startMax };
   const starts = list.map((t) => Number(t.start / 1_000_000n));
   const ends = list.map((t, i) => starts[i] + Math.ceil(t.duration / 1e6) + 1);
