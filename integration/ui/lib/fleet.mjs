@@ -10,13 +10,12 @@ export function spans() {
   let count = 0;
   return {
     /** Adds a span, and returns what its children name as their parent. A root has a trace in place of one. */
-    add({ service, resource = {}, parent, trace = parent?.trace, name = 'call', kind = 2, at = parent.at, took, tags = {}, error }) {
+    add({ service, resource = {}, parent, trace = parent?.trace, id = hex(++count, 16), name = 'call', kind = 2, at = parent.at, took, tags = {}, error, traceState }) {
       const key = JSON.stringify([service, resource]);
       if (!resources.has(key)) resources.set(key, { resource: { attributes: attributes({ 'service.name': service, ...resource }) }, scopeSpans: [{ spans: [] }] });
-      const id = hex(++count, 16);
       const nanos = (ms) => String(BigInt(Math.round(ms * 1000)) * 1000n);
       resources.get(key).scopeSpans[0].spans.push({
-        traceId: trace, spanId: id, parentSpanId: parent?.id ?? '', name, kind, startTimeUnixNano: nanos(at), endTimeUnixNano: nanos(at + took),
+        traceId: trace, spanId: id, parentSpanId: parent?.id ?? '', traceState, name, kind, startTimeUnixNano: nanos(at), endTimeUnixNano: nanos(at + took),
         attributes: attributes(tags), status: error ? { code: 2, message: error } : {},
       });
       return { id, trace, at };
