@@ -86,6 +86,23 @@ func TestCopiesInEveryPlace(t *testing.T) {
 	}
 }
 
+func TestMergedSpanOfDeletedTraceDoesNotCount(t *testing.T) {
+	started := oSpan{trace: [16]byte{15: 1}, id: [8]byte{1}, service: "jobs", name: "export", start: base}
+	ended, rng, blocks := started, rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
+	ended.end = base + 1e9
+	for _, s := range []*oSpan{&started, &ended} {
+		blocks.write(t, rng, setOf(t, encode(t, []*oSpan{s})))
+	}
+	q := newCaching(sets{}, blocks, 1<<20)
+	for _, want := range []int{1, 0} {
+		a, err := q.Rollups(t.Context(), tenant.Single, allMinutes(rollups.Operations))
+		if err != nil || len(a.Series) != want {
+			t.Fatalf("%+v, %v; want %d series", a, err, want)
+		}
+		blocks.markDeleted(started.trace)
+	}
+}
+
 func checkJobs(t *testing.T, q anyQuerier, jobs int) {
 	ctx := t.Context()
 	for filter, want := range map[string]int{

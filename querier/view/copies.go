@@ -133,7 +133,8 @@ func (s *Set) merge(ctx context.Context, list []*copiedTrace) (out []Merged, err
 	keyOf := func(t *copiedTrace) cache.Key {
 		inputs := cache.DigestOf(t.id)
 		for _, p := range t.parts {
-			inputs.Add(cache.DigestOf(p.Key))
+			rows, _ := s.ViewOf(p).Digest() // it changes when the trace is deleted
+			inputs.Add(rows)
 		}
 		return cache.Key{Tenant: s.Tenant, Query: version, Inputs: inputs}
 	}
