@@ -2,7 +2,7 @@
 GO ?= go
 # The default is a count, because a fuzzer fails if its time runs out before it has read its corpus.
 FUZZTIME ?= 200x
-LINT_VERSION = v2.15.0
+LINT_VERSION = v2.16.0
 NPM_CI = npm ci --no-audit --no-fund --ignore-scripts
 MAKEFLAGS += --no-print-directory
 
