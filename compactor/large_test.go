@@ -66,7 +66,7 @@ func TestRetentionOracleOfLargeTenant(t *testing.T) {
 		due := func() bool {
 			return len(thin.Due(inventory.Of(o.blocks(thinned)), o.c.tenant(thinned).policy.Known(), plan.Limits{Now: time.Now()})) > 0
 		}
-		for hour := 0; hour < 6*24; hour++ {
+		for hour := range 6 * 24 {
 			time.Sleep(time.Until(o.began.Add(time.Duration(hour)*time.Hour + 10*time.Minute)))
 			if hour == 0 || hour == 2 {
 				o.wave(hour)

@@ -47,7 +47,7 @@ func TestPruneByKind(t *testing.T) {
 		l := newPurgeLab(t)
 		e := l.blocks("a")[0]
 		stays := map[corrections.Name]bool{}
-		for _, kind := range strings.Fields(all) {
+		for kind := range strings.FieldsSeq(all) {
 			stays[corrections.Name{Block: e.ID, Kind: corrections.Kind(kind), Digest: 1}] = slices.Contains(strings.Fields(c.current), kind)
 			stays[corrections.Name{Block: e.ID, Kind: corrections.Kind(kind), Digest: 2}] = slices.Contains(strings.Fields(c.outdated), kind)
 			stays[corrections.Name{Block: ulid.Make(), Kind: corrections.Kind(kind), Digest: 1}] = false

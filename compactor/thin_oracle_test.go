@@ -282,7 +282,7 @@ func TestRetentionOracle(t *testing.T) {
 			testwait.Bubble(t, func(t *testing.T) {
 				o := newOracle(t, seed+uint64(round)<<32, counts)
 				hours := []int{0, 1 + o.rng.IntN(5), 24 + o.rng.IntN(20)}
-				for hour := 0; hour < 29*24; hour++ {
+				for hour := range 29 * 24 {
 					time.Sleep(time.Until(o.began.Add(time.Duration(hour)*time.Hour + 10*time.Minute)))
 					if slices.Contains(hours, hour) {
 						o.wave(hour)

@@ -98,9 +98,8 @@ func onlyPost(w http.ResponseWriter, r *http.Request) int {
 // writeError answers with google.rpc.Status in the encoding of the request, or with text
 // if kind is empty.
 func writeError(w http.ResponseWriter, kind string, err error) int {
-	var he *httpError
 	st, code := toStatus(err), 0
-	if errors.As(err, &he) {
+	if he, ok := errors.AsType[*httpError](err); ok {
 		st, code = he.st, he.code
 	} else {
 		if overloaded(err) {

@@ -87,8 +87,7 @@ func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Reques
 		}
 	}
 
-	var r *portion.Refusal
-	if errors.As(err, &r) {
+	if r, ok := errors.AsType[*portion.Refusal](err); ok {
 		d.tenant(id).rate.refund(float64(size))
 		d.countThrottled(id, r)
 	} else if err == nil {

@@ -44,8 +44,7 @@ func (e *SyntaxError) Error() string { return BadParam(e.Param, "%s", e.At).Erro
 func (*SyntaxError) HTTPStatus() int { return http.StatusBadRequest }
 
 func setPosition(h http.Header, err error) {
-	var mistake *SyntaxError
-	if errors.As(err, &mistake) {
+	if mistake, ok := errors.AsType[*SyntaxError](err); ok {
 		h.Set(PositionHeader, fmt.Sprintf("line=%d; column=%d", mistake.At.Line, mistake.At.Column))
 	}
 }

@@ -45,8 +45,7 @@ func TestManySmallTenants(t *testing.T) {
 					for _, cl := range clients {
 						testwait.Until(t, "room for a small tenant", func() bool {
 							err := cl.push(t, in, payload(k, 0, 20), 20)
-							var r *portion.Refusal
-							if errors.As(err, &r) {
+							if r, ok := errors.AsType[*portion.Refusal](err); ok {
 								if r.Reason != c.reason {
 									t.Fatalf("refused for %s: %v", r.Reason, r)
 								}

@@ -23,8 +23,7 @@ func runToEnd(t *testing.T, env []string, args ...string) (stdout, stderr string
 	cmd := exec.CommandContext(t.Context(), bin, args...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = t.TempDir(), append(os.Environ(), env...), &out, &errOut
 	err = cmd.Run()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return out.String(), errOut.String(), exit.ExitCode()
 	}
 	if err != nil {

@@ -37,7 +37,7 @@ func TestImportDirection(t *testing.T) {
 	for _, line := range lines {
 		pkg, imports, _ := strings.Cut(line, ": ")
 		pkg = strings.TrimPrefix(pkg, harness.Module)
-		for _, imp := range strings.Fields(imports) {
+		for imp := range strings.FieldsSeq(imports) {
 			if imp, ours := strings.CutPrefix(imp, harness.Module); ours && !mayImport(pkg, imp) {
 				t.Errorf("%s imports %s: imports go %v", pkg, imp, floors)
 			}

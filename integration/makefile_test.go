@@ -28,7 +28,7 @@ func TestOnlyInTests(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, list := range lists {
-		for _, prefix := range strings.Fields(list[2]) {
+		for prefix := range strings.FieldsSeq(list[2]) {
 			if strings.Contains(string(packages), "\n"+prefix+"/") {
 				t.Errorf("clew imports packages of %s: take it out of %s in the Makefile", prefix, list[1])
 			}

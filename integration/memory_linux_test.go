@@ -171,7 +171,7 @@ func outlives(t *testing.T, p *harness.Process, atOnce int, queries []string, wi
 func askHeavy(p *harness.Process, query string) string {
 	path, params, _ := strings.Cut(query, "?")
 	values := url.Values{}
-	for _, kv := range strings.Split(params, "&") {
+	for kv := range strings.SplitSeq(params, "&") {
 		if k, v, ok := strings.Cut(kv, "="); ok {
 			values.Set(k, v)
 		}

@@ -195,7 +195,7 @@ func TestHelp(t *testing.T) {
 		if err != nil || cmd.Short == "" || !strings.Contains(out, "Usage:") || !strings.Contains(out, "--help") {
 			t.Errorf("clew %v --help: %v\n%s", path, err, out)
 		}
-		for _, flag := range strings.Split(cmd.LocalFlags().FlagUsages(), "\n") {
+		for flag := range strings.SplitSeq(cmd.LocalFlags().FlagUsages(), "\n") {
 			if f := strings.Fields(flag); len(f) > 0 && len(f) < 3 && !strings.Contains(flag, "--help") {
 				t.Errorf("clew %v: flag %s is not explained", path, flag)
 			}

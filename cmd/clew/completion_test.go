@@ -96,7 +96,7 @@ func TestCompletedValues(t *testing.T) {
 		if f := c.Flags().Lookup("output"); f != nil {
 			_, forms, _ := strings.Cut(f.Usage, ": ")
 			forms, _, _ = strings.Cut(forms, ",")
-			for _, form := range strings.Split(forms, " or ") {
+			for form := range strings.SplitSeq(forms, " or ") {
 				if form != f.DefValue && form != "json" {
 					t.Errorf("%s --output can be %s, which no shell offers", c.CommandPath(), form)
 				}

@@ -26,7 +26,7 @@ func TestInspectBlock(t *testing.T) {
 			t.Errorf("%q is not in\n%s", want, out)
 		}
 	}
-	for _, line := range strings.Split(out, "\n") {
+	for line := range strings.SplitSeq(out, "\n") {
 		if n := len([]rune(line)); n > 100 || strings.HasSuffix(line, " ") {
 			t.Errorf("%d characters: %q", n, line)
 		}

@@ -237,7 +237,7 @@ func TestReceiversBesideGatewayNeedAChoice(t *testing.T) {
 		onlyReaders + " ports.jaeger_storage=17271":  false,
 	} {
 		args := []string{"--verify-config", "--config", base}
-		for _, s := range strings.Fields(settings) {
+		for s := range strings.FieldsSeq(settings) {
 			args = append(args, "--set", s)
 		}
 		if _, err := clew(t, args...); (err == nil) != starts || err != nil && !strings.Contains(err.Error(), "unauthenticated_access") {

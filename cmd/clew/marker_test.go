@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -263,9 +264,7 @@ func odd(t *testing.T, method, address, token string, header http.Header) (int, 
 	if err != nil {
 		return 0, "" // the client itself has none of it
 	}
-	for name, values := range header {
-		r.Header[name] = values
-	}
+	maps.Copy(r.Header, header)
 	r.Header.Set("Authorization", "Bearer "+token)
 	resp, err := http.DefaultTransport.RoundTrip(r)
 	if err != nil {

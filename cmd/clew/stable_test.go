@@ -455,7 +455,7 @@ func keyChange(c *config.Config, key, was, is string) string {
 // firstRefused tries the values at the ends of what a key took.
 func firstRefused(c *config.Config, f *setting.Field, was, is string) string {
 	var ends []string
-	for _, limit := range strings.Split(strings.ReplaceAll(was, " or ", ", "), ", ") {
+	for limit := range strings.SplitSeq(strings.ReplaceAll(was, " or ", ", "), ", ") {
 		limit = strings.TrimPrefix(strings.TrimPrefix(limit, "at least "), "at most ")
 		if limit != "not empty" {
 			ends = append(ends, limit)
@@ -489,7 +489,7 @@ func metricChange(was, is string) string {
 	if oldType != newType {
 		return fmt.Sprintf("was a %s, and is a %s", oldType, newType)
 	}
-	for _, label := range strings.Split(oldLabels, ", ") {
+	for label := range strings.SplitSeq(oldLabels, ", ") {
 		if label != "" && !slices.Contains(strings.Split(newLabels, ", "), label) {
 			return "has no label " + label
 		}

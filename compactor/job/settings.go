@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"slices"
 	"syscall"
 	"time"
 
@@ -76,10 +77,8 @@ func (c *Config) RulesSource(f *retentionfile.File, id tenant.ID) retention.Sour
 	if f.Lists(id) {
 		return retention.OfTenant
 	}
-	for _, alias := range c.aliases.Of(id) {
-		if f.Lists(alias) {
-			return retention.OfTenant
-		}
+	if slices.ContainsFunc(c.aliases.Of(id), f.Lists) {
+		return retention.OfTenant
 	}
 	return retention.General
 }

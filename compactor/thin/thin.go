@@ -121,8 +121,7 @@ func (th *Thinner) run(ctx context.Context, in *job.Pass, order retention.Job) (
 // neededBy returns the blocks of a manifest whose removal would explain the failure of a thinning.
 func neededBy(s *manifest.State, order retention.Job, cause error) []ulid.ULID {
 	needed := job.IDsOf(order.Blocks)
-	var r *rewriteError
-	if errors.As(cause, &r) {
+	if r, ok := errors.AsType[*rewriteError](cause); ok {
 		needed = append(needed, r.inputs...)
 	}
 	var u *retention.UnreadableError

@@ -113,8 +113,8 @@ func jaegerPost(n int) []byte {
 func zipkinSpans(n int) (out []*zipkin.SpanModel) {
 	for i := range n {
 		s := &zipkin.SpanModel{
-			SpanContext: zipkin.SpanContext{TraceID: zipkin.TraceID{High: 0x3344, Low: 0x1122}, ID: zipkin.ID(i + 1)},
-			Name:        "get /cart", Kind: zipkin.Client, Timestamp: time.UnixMicro(start), Duration: 1500 * time.Microsecond,
+			TraceID: zipkin.TraceID{High: 0x3344, Low: 0x1122}, ID: zipkin.ID(i + 1),
+			Name: "get /cart", Kind: zipkin.Client, Timestamp: time.UnixMicro(start), Duration: 1500 * time.Microsecond,
 			LocalEndpoint: &zipkin.Endpoint{ServiceName: "shop", IPv4: []byte{10, 0, 0, 1}},
 			Tags:          map[string]string{"http.status_code": "503", "error": "true"},
 			Annotations:   []zipkin.Annotation{{Timestamp: time.UnixMicro(start + 7), Value: "retry"}},

@@ -73,7 +73,7 @@ func (r *Replicator) probe(ctx context.Context, id portion.Identity) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	_, err = to.Promote(ctx, portion.ID{Stream: portion.Stream{Tenant: tenant.Single, Boot: r.boot, Builder: id}})
+	_, err = to.Promote(ctx, portion.ID{Tenant: tenant.Single, Boot: r.boot, Builder: id})
 	switch {
 	case errors.Is(err, peer.ErrUnknown):
 		return nil

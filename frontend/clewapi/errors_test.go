@@ -27,8 +27,8 @@ func (*oneFailure) SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequ
 
 func (q *oneFailure) CountErrors(_ context.Context, _ tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
 	q.asked = append(q.asked, time.Duration(r.End-r.Start))
-	span := errorcount.Span{Start: r.Start}
-	span.Operation = "get"
+	span := errorcount.Span{Start: r.Start,
+		Operation: "get"}
 	list := errorcount.NewBuilder(r.End)
 	list.Add(1, func(int) *errorcount.Span { return &span }, func(int) (trace.ID, trace.SpanID) { return trace.ID{1}, trace.SpanID{1} })
 	table := errorcount.NewTable(r)

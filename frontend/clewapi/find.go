@@ -42,7 +42,7 @@ func (a *api) find(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &findAnswer{traceList: traceList{Keys: []foundKey{}}, Value: read.Conditions[0].Value, Query: "{ " + read.Conditions[0].String() + " }"}
+	out := &findAnswer{Keys: []foundKey{}, Value: read.Conditions[0].Value, Query: "{ " + read.Conditions[0].String() + " }"}
 	named, err := a.firstStored(ctx, t, read.Traces, &out.answer)
 	if err != nil {
 		return nil, err

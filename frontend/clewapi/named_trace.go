@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/pasted"
@@ -29,17 +30,17 @@ func (a *api) firstStored(ctx context.Context, t tenant.ID, ids []trace.ID, out 
 // byLowerHalf returns a trace whose ID ends in one of some 64-bit IDs, or nil. No index has these
 // halves, so it searches a time range. Like a lookup by the whole ID, it covers all environments.
 func (a *api) byLowerHalf(ctx context.Context, t tenant.ID, ids []trace.ID, within storage.TimeRange, out *answer) (*trace.Trace, error) {
-	halves := ""
+	var halves strings.Builder
 	for _, id := range ids {
 		if pasted.IsHalf(id) && [3]byte(id[8:]) != [3]byte{} { // a small number is not half of a random ID
-			halves += "|" + id.String()[16:]
+			halves.WriteString("|" + id.String()[16:])
 		}
 	}
-	if halves == "" {
+	if halves.String() == "" {
 		return nil, nil
 	}
 	var list traceList
-	err := a.listTraces(frontend.AllEnvironments(ctx), t, listRequest{within: within, limit: 1}, []string{fmt.Sprintf(`trace:id =~ ".*(%s)"`, halves[1:])}, &list)
+	err := a.listTraces(frontend.AllEnvironments(ctx), t, listRequest{within: within, limit: 1}, []string{fmt.Sprintf(`trace:id =~ ".*(%s)"`, halves.String()[1:])}, &list)
 	if out.addCompleteness(&list.completeness); err != nil || len(list.Traces) == 0 {
 		return nil, err
 	}

@@ -271,7 +271,7 @@ func TestVersionsSayThatACheckHasNotFinished(t *testing.T) {
 		a := &api{cfg: cfg, fe: frontend.New(cfg, frontend.Options{}), q: c.q, now: func() time.Time { return fleetStart.Add(20 * time.Minute) }}
 		ctx, cancel := context.WithTimeout(t.Context(), c.left)
 		t.Cleanup(cancel)
-		out := &versionsAnswer{Versions: []checkedVersion{{Version: servicemap.Version{Against: new("1")}}}}
+		out := &versionsAnswer{Versions: []checkedVersion{{Against: new("1")}}}
 		out.Versions[0].Name = "2"
 		a.checkVersions(httptest.NewRequestWithContext(ctx, http.MethodGet, "/?service=deployed", nil), tenant.Single, out)
 		if out.Lacks.Has(findings.LackCheckFailed) != c.isLate {

@@ -49,8 +49,7 @@ func (r *taskRun) offer(how call.Sharding) plan.Task {
 func (r *taskRun) tryLead(ctx context.Context, how call.Sharding) (parts []any, ok bool, err error) {
 	r.task = r.offer(how)
 	parts, err = r.agree(ctx)
-	var large *plan.TooMuchWorkError
-	if errors.As(err, &large) {
+	if large, ok := errors.AsType[*plan.TooMuchWorkError](err); ok {
 		r.work = large.Work
 	} else if !errors.Is(err, errNoAgreement) {
 		r.d.metrics.shards.Observe(float64(max(len(parts)-1, 1)))

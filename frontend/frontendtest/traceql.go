@@ -55,11 +55,9 @@ func (q *TraceQL) begin(ctx context.Context, t tenant.ID) error {
 // Partial returns the completeness of the sample results, which are incomplete.
 func Partial() traceql.Completeness {
 	return traceql.Completeness{
-		Completeness: storage.Completeness{
-			SourcesPlanned: 5, SourcesRead: 3, SourcesPruned: 1, BlockBytes: 7654321, Gets: 7, Bytes: 123456,
-			Failed: []storage.FailedSource{{Name: "block 01M89KE3PEXBWWXVK0D17M5DJF", Reason: "index: checksum mismatch"}},
-		},
-		Spans: 1000, Traces: 100, Newest: Epoch, Oldest: Epoch - 3600e9,
+		SourcesPlanned: 5, SourcesRead: 3, SourcesPruned: 1, BlockBytes: 7654321, Gets: 7, Bytes: 123456,
+		Failed: []storage.FailedSource{{Name: "block 01M89KE3PEXBWWXVK0D17M5DJF", Reason: "index: checksum mismatch"}},
+		Spans:  1000, Traces: 100, Newest: Epoch, Oldest: Epoch - 3600e9,
 	}
 }
 

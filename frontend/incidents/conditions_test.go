@@ -534,7 +534,7 @@ func TestIncidentHasTheNamespacesOfAllItsEntries(t *testing.T) {
 	o := &observation{namespaces: map[string][]string{"s1": {"mine"}, "web": {"theirs"}}}
 	own := new(outage("s1"))
 	atWeb := new(outage("s1"))
-	atWeb.Conditions = []conditions.Condition{{Key: conditions.Key{Type: conditions.Service, Service: "web"}, Signal: conditions.Failed}}
+	atWeb.Conditions = []conditions.Condition{{Type: conditions.Service, Service: "web", Signal: conditions.Failed}}
 	for name, steps := range map[string]func(*record){
 		"it takes only the harm of a finding": func(r *record) { r.takeHarmOf(atWeb, o) },
 		"a later finding lacks the entry": func(r *record) {

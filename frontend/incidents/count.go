@@ -185,7 +185,7 @@ func (k *Keeper) Customers(ctx context.Context, source frontend.Counter, id tena
 		return nil, err
 	}
 	f := h.Incidents[0].Finding
-	out := &Customers{List: affected.List{Customers: []affected.Customer{}}, Start: f.Since, End: cmp.Or(f.Until, h.Incidents[0].Seen)}
+	out := &Customers{Customers: []affected.Customer{}, Start: f.Since, End: cmp.Or(f.Until, h.Incidents[0].Seen)}
 	s := f.Affected
 	if s == nil || !slices.Contains(k.pagingOf(id).Customers, s.Attribute) {
 		return out, nil

@@ -90,7 +90,7 @@ func TestFactsAreRemovedWithTheDetails(t *testing.T) {
 			t.Errorf("after a deletion: %s", got)
 		}
 	})
-	r := &record{Incident: Incident{Finding: new(withFacts("pay", "hunter2"))}, Namespaces: map[string][]string{"pay": {"front"}, "bank": {"back"}}}
+	r := &record{Finding: new(withFacts("pay", "hunter2")), Namespaces: map[string][]string{"pay": {"front"}, "bank": {"back"}}}
 	if !r.restrict(redact.Parse("front")) || strings.Contains(r.listed().Finding.Summary, "hunter2") {
 		t.Errorf("a restricted user reads %q", r.Finding.Summary)
 	}
@@ -125,7 +125,7 @@ func TestStoredFieldsKeepTheirNames(t *testing.T) {
 	}
 	for line := range strings.Lines(string(pinned)) {
 		of, names, _ := strings.Cut(line, ":")
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			if !slices.Contains(strings.Fields(lines[of]), name) {
 				t.Errorf("%s no longer stores the field %q", of, name)
 			}

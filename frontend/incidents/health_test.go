@@ -195,7 +195,7 @@ func TestLimitOnBytesRemovesTheLeastSevere(t *testing.T) {
 func TestNewMinorIncidentIsRemovedBeforeOldOutage(t *testing.T) {
 	now := time.Now()
 	endedAgo := func(ago time.Duration, severity findings.Severity) *record {
-		return &record{Incident: Incident{Until: now.Add(-ago).UnixMilli(), Finding: &findings.Finding{Severity: severity}}}
+		return &record{Until: now.Add(-ago).UnixMilli(), Finding: &findings.Finding{Severity: severity}}
 	}
 	critical := endedAgo(2*keptWhole, findings.Critical)
 	major := endedAgo(2*time.Hour, findings.Major)

@@ -141,7 +141,7 @@ func (l *lab) Rollups(context.Context, tenant.ID, *rollups.Request) (*rollups.An
 	a := &rollups.Answer{}
 	l.set(func() {
 		for name := range l.namespaces {
-			a.Series = append(a.Series, rollups.Series{Key: rollups.Key{Service: name, Operation: "GET /" + name}})
+			a.Series = append(a.Series, rollups.Series{Service: name, Operation: "GET /" + name})
 		}
 	})
 	return a, nil

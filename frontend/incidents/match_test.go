@@ -209,7 +209,7 @@ func TestOldIncidentKeepsItsStartAndCallers(t *testing.T) {
 	s.see(t, 1, "pay 0.. caller=guess")
 	s.see(t, 2, "pay 0.. caller=web caller=cart")
 	s.see(t, 66, "pay 0.. caller=web caller=cart")
-	s.merge(&observed{Answer: findings.Answer{Findings: []*findings.Finding{sketch("pay 4..")}}, at: minute(66.5)}, nil)
+	s.merge(&observed{Findings: []*findings.Finding{sketch("pay 4..")}, at: minute(66.5)}, nil)
 	s.see(t, 67, "pay 5.. caller=cart")
 	r := s.Incidents[0]
 	_, isRestricted := r.Namespaces["web"]

@@ -128,7 +128,7 @@ func TestRoutesByTeam(t *testing.T) {
 
 // ownerOf returns the copied labels that a new incident gets.
 func (s *shop) ownerOf(f findings.Finding) string {
-	r := &record{Incident: Incident{Finding: &f}}
+	r := &record{Finding: &f}
 	s.worker.findOwners(s.t.Context(), &state{Incidents: []*record{r}}, []string{"team"}, time.Now())
 	return r.listed().Owner["team"]
 }
@@ -221,7 +221,7 @@ func TestSeriesObeyRestrictionsAndDeletions(t *testing.T) {
 
 func TestCallerDoesNotLearnTheTeamOfItsDependency(t *testing.T) {
 	f := &findings.Finding{Service: "web", Dependency: "pay"}
-	r := &record{Incident: Incident{Finding: f}, Namespaces: map[string][]string{"web": {"front"}, "pay": {"money"}}}
+	r := &record{Finding: f, Namespaces: map[string][]string{"web": {"front"}, "pay": {"money"}}}
 	r.Owners = []owner{{Blame: blame{Service: "web", Dependency: "pay"}, Of: "pay", Attributes: map[string]string{"team": "billing"}}}
 	if !r.restrict(redact.Parse("front,money")) || r.listed().Owner["team"] != "billing" {
 		t.Errorf("the user of both namespaces sees %v", r.listed().Owner)
@@ -232,7 +232,7 @@ func TestCallerDoesNotLearnTheTeamOfItsDependency(t *testing.T) {
 }
 
 func TestManyOwnersCostAnIncidentNoDetails(t *testing.T) {
-	r := &record{Incident: Incident{Finding: &findings.Finding{Service: "web", Summary: "The zone fails."}}}
+	r := &record{Finding: &findings.Finding{Service: "web", Summary: "The zone fails."}}
 	for i := range 200 {
 		name := fmt.Sprint("service-", i)
 		r.Owners = append(r.Owners, owner{Blame: blame{Service: name}, Of: name, Attributes: map[string]string{"team": "the-team-of-" + name}})

@@ -47,7 +47,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 			gaps = append(gaps, findings.Period{Start: r.End.Add(-time.Minute), End: r.End})
 		}
 	}
-	out := &TeamAnswer{Answer: findings.Answer{Findings: []*findings.Finding{}}, Sidecars: map[string]map[string]string{}}
+	out := &TeamAnswer{Findings: []*findings.Finding{}, Sidecars: map[string]map[string]string{}}
 	var measured map[*record]bool
 	if request := s.request(gaps, r.End); len(request.Gaps) > 0 {
 		request.Now, request.Causes = r.Now, r.Causes

@@ -34,8 +34,7 @@ func (l *lab) review(ctx context.Context, id tenant.ID, incident string, status 
 		review = &Review{Status: status, By: "ann", At: time.Now().UnixMilli()}
 	}
 	err := l.keeper().SetReview(ctx, l, id, incident, review)
-	var refusal *frontend.Error
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*frontend.Error](err); ok {
 		return refusal.Code
 	}
 	if err != nil {

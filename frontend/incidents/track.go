@@ -285,7 +285,7 @@ func (s *state) retract(late []findings.Period, found map[*record]*findings.Find
 
 // add opens an incident.
 func (s *state) add(f *findings.Finding, o *observation) *record {
-	r := &record{Incident: Incident{ID: s.newID(f), Since: f.Since, Opened: o.at.UnixMilli()}, AlertSince: f.Since}
+	r := &record{ID: s.newID(f), Since: f.Since, Opened: o.at.UnixMilli(), AlertSince: f.Since}
 	r.replace(f, o)
 	s.Incidents = append(s.Incidents, r)
 	return r

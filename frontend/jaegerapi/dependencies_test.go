@@ -49,7 +49,7 @@ func newEvaluated(t *testing.T) *evaluated {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &evaluated{TraceQL: ft.TraceQL{Counted: ft.Traces()}, data: data}
+	return &evaluated{Counted: ft.Traces(), data: data}
 }
 
 func TestDependencies(t *testing.T) {
@@ -131,7 +131,7 @@ func TestWeightedDependencies(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h := handlerOf(&ft.Querier{}, &evaluated{TraceQL: ft.TraceQL{Counted: traces}, data: data}, frontend.DefaultConfig(), frontend.Options{Limits: own})
+		h := handlerOf(&ft.Querier{}, &evaluated{Counted: traces, data: data}, frontend.DefaultConfig(), frontend.Options{Limits: own})
 		for _, links := range []string{"direct", "graph"} {
 			if w := ft.Get(h, "/api/dependencies?links="+links); !strings.Contains(w.Body.String(), `"callCount":`+want+"}") {
 				t.Errorf("weighted %t, links=%s: %s", weighted, links, w.Body)

@@ -55,7 +55,7 @@ func orderEachMinute(t *testing.T) *evaluated {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &evaluated{TraceQL: ft.TraceQL{Counted: traces}, data: data}
+	return &evaluated{Counted: traces, data: data}
 }
 
 // askLinks returns the links as parent>child:calls, with /errors if there are any, and DirectLookbackHeader.

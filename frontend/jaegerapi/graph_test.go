@@ -44,7 +44,7 @@ func shopGraph(t *testing.T) *ft.TraceQL {
 		if i == 1 {
 			sp.Status().SetCode(ptrace.StatusCodeError) // for the client alone
 		}
-		for _, a := range strings.Fields(s.attributes) {
+		for a := range strings.FieldsSeq(s.attributes) {
 			key, value, _ := strings.Cut(a, "=")
 			sp.Attributes().PutStr(key, value)
 		}

@@ -94,8 +94,7 @@ func (a *api) askServices(ctx context.Context, id tenant.ID, what *monitored, q 
 		return nil, err
 	}
 	got, err := a.ql.QueryMetrics(ctx, id, req)
-	var refused *traceql.RequestError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*traceql.RequestError](err); ok {
 		err = &frontend.Error{Code: http.StatusBadRequest, Msg: "metrics: " + refused.Error()}
 	}
 	return got, err

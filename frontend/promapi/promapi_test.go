@@ -40,7 +40,7 @@ func (s *stub) Rollups(ctx context.Context, _ tenant.ID, r *rollups.Request) (*r
 	}
 	a := &rollups.Answer{Completeness: s.complete}
 	for i, name := range []string{"a", `"b"`} {
-		a.Series = append(a.Series, rollups.Series{Key: rollups.Key{Service: name}, Points: []rollups.Point{{Minute: r.From, Calls: float64(i + 1)}}})
+		a.Series = append(a.Series, rollups.Series{Service: name, Points: []rollups.Point{{Minute: r.From, Calls: float64(i + 1)}}})
 	}
 	return a, nil
 }

@@ -40,7 +40,7 @@ func watchedRules(set *rulefile.Set, metrics *limits.Metrics) map[string]*watche
 		if own.Group = &group; rule.PromQL != nil {
 			group.Interval = max(group.Interval, time.Minute) // within a minute, its values depend on when it is asked
 		}
-		w := &watchedRule{rule: &own, Rule: late.Rule{Step: group.Interval, Offset: group.Offset, Bound: late.Bound, For: rule.For}}
+		w := &watchedRule{rule: &own, Step: group.Interval, Offset: group.Offset, Bound: late.Bound, For: rule.For}
 		w.Reach = w.gather(set, rule, map[*rulefile.Rule]time.Duration{})
 		w.Relates = w.Relates || hintsOf(set, rule, metrics, false).edges
 		w.Exceeds = thresholdOf(rule)

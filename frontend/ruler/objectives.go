@@ -102,7 +102,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 		}
 		for _, o := range list {
 			for _, b := range burnRules(o) {
-				out := outcome{key: b.key(), group: b.group(), name: b.name(), timing: timing{interval: time.Minute}, at: at, offset: w.cfg.QueryOffset, took: took}
+				out := outcome{key: b.key(), group: b.group(), name: b.name(), interval: time.Minute, at: at, offset: w.cfg.QueryOffset, took: took}
 				missedErr := w.raiseMissed(b, judged, ledger)
 				out.found, out.err = b.evaluate(ledger, w.searchPageOf(w.id))
 				out.err = cmp.Or(out.err, missedErr)

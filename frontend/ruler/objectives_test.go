@@ -237,7 +237,7 @@ func TestBusyObjectivesDoNotHoldUpRules(t *testing.T) {
 		l := newLab(t)
 		l.spans.delay = 2 * time.Second
 		text := "groups:\n- name: g\n  rules:\n"
-		for _, name := range strings.Fields("A B C D") {
+		for name := range strings.FieldsSeq("A B C D") {
 			text += "  - {alert: " + name + ", expr: 'absent(rate(traces_spanmetrics_calls_total[5m]))'}\n"
 		}
 		text += "objectives:\n"

@@ -38,8 +38,7 @@ func (a *api) run(ctx context.Context, q endpoint, who tenant.ID, v url.Values, 
 
 // badRequest converts a traceql.RequestError to an error that names the parameter.
 func badRequest(err error) error {
-	var bad *traceql.RequestError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*traceql.RequestError](err); ok {
 		return frontend.BadParam(bad.Field, "%s", bad.Reason)
 	}
 	return err

@@ -11,8 +11,7 @@ import (
 // parse parses the TraceQL query in a parameter.
 func parse(name, text string) (*traceql.Query, error) {
 	q, err := traceql.Parse(text)
-	var at *traceql.Error
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*traceql.Error](err); ok {
 		return nil, &frontend.SyntaxError{Param: name, At: at}
 	}
 	return q, err

@@ -299,7 +299,7 @@ type inexactCounts struct {
 }
 
 func (c *inexactCounts) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
-	return &traceql.MetricsAnswer{Completeness: traceql.Completeness{Distinct: c.limits}}, nil
+	return &traceql.MetricsAnswer{Distinct: c.limits}, nil
 }
 
 func TestAnswerSaysWhyDistinctCountsAreInexact(t *testing.T) {

@@ -49,29 +49,29 @@ func schemaField(m *descriptorpb.DescriptorProto, typ, rest string) {
 	name, num, _ := strings.Cut(rest, ":")
 	n, _ := strconv.Atoi(num)
 	label := descriptorpb.FieldDescriptorProto_LABEL_OPTIONAL
-	f := &descriptorpb.FieldDescriptorProto{Number: proto.Int32(int32(n))}
+	f := &descriptorpb.FieldDescriptorProto{Number: new(int32(n))}
 	if t, list, ok := strings.Cut(typ, "+"); ok {
 		typ, name, label = t, list, descriptorpb.FieldDescriptorProto_LABEL_REPEATED
 	}
 	if t, entries, ok := strings.Cut(typ, "@"); ok {
 		name, label = entries, descriptorpb.FieldDescriptorProto_LABEL_REPEATED
 		typ = m.GetName() + "." + strings.ToUpper(entries[:1]) + entries[1:] + "Entry"
-		entry := &descriptorpb.DescriptorProto{Name: proto.String(typ[len(m.GetName())+1:]), Options: &descriptorpb.MessageOptions{MapEntry: proto.Bool(true)}}
+		entry := &descriptorpb.DescriptorProto{Name: new(typ[len(m.GetName())+1:]), Options: &descriptorpb.MessageOptions{MapEntry: new(true)}}
 		schemaField(entry, "string", "key:1")
 		schemaField(entry, t, "value:2")
 		m.NestedType = append(m.NestedType, entry)
 	}
-	f.Name, f.Label = proto.String(name), label.Enum()
+	f.Name, f.Label = new(name), label.Enum()
 	scalar, ok := scalars[typ]
 	switch {
 	case ok:
 		f.Type = scalar.Enum()
 	case typ == "PartialStatus":
-		f.Type, f.TypeName = descriptorpb.FieldDescriptorProto_TYPE_ENUM.Enum(), proto.String(".tempopb.PartialStatus")
+		f.Type, f.TypeName = descriptorpb.FieldDescriptorProto_TYPE_ENUM.Enum(), new(".tempopb.PartialStatus")
 	case typ == "KeyValue":
-		f.Type, f.TypeName = descriptorpb.FieldDescriptorProto_TYPE_MESSAGE.Enum(), proto.String(".opentelemetry.proto.common.v1.KeyValue")
+		f.Type, f.TypeName = descriptorpb.FieldDescriptorProto_TYPE_MESSAGE.Enum(), new(".opentelemetry.proto.common.v1.KeyValue")
 	default:
-		f.Type, f.TypeName = descriptorpb.FieldDescriptorProto_TYPE_MESSAGE.Enum(), proto.String(".tempopb."+typ)
+		f.Type, f.TypeName = descriptorpb.FieldDescriptorProto_TYPE_MESSAGE.Enum(), new(".tempopb."+typ)
 	}
 	m.Field = append(m.Field, f)
 }
@@ -80,15 +80,15 @@ var messages protoreflect.MessageDescriptors
 
 func init() {
 	file := &descriptorpb.FileDescriptorProto{
-		Name: proto.String("tempo.proto"), Package: proto.String("tempopb"), Syntax: proto.String("proto3"),
+		Name: new("tempo.proto"), Package: new("tempopb"), Syntax: new("proto3"),
 		Dependency: []string{commonpb.File_opentelemetry_proto_common_v1_common_proto.Path()},
-		EnumType: []*descriptorpb.EnumDescriptorProto{{Name: proto.String("PartialStatus"), Value: []*descriptorpb.EnumValueDescriptorProto{
-			{Name: proto.String("COMPLETE"), Number: proto.Int32(0)}, {Name: proto.String("PARTIAL"), Number: proto.Int32(1)},
+		EnumType: []*descriptorpb.EnumDescriptorProto{{Name: new("PartialStatus"), Value: []*descriptorpb.EnumValueDescriptorProto{
+			{Name: new("COMPLETE"), Number: proto.Int32(0)}, {Name: new("PARTIAL"), Number: proto.Int32(1)},
 		}}},
 	}
-	for _, line := range strings.Split(strings.TrimSpace(schema), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(schema), "\n") {
 		words := strings.Fields(line)
-		m := &descriptorpb.DescriptorProto{Name: proto.String(words[0])}
+		m := &descriptorpb.DescriptorProto{Name: new(words[0])}
 		for i := 1; i < len(words); i++ {
 			if typ, num, ok := strings.Cut(words[i], ":"); ok { // a list or a map
 				schemaField(m, typ, ":"+num)

@@ -16,7 +16,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage"
 )
 
 // answers is one of each message.
@@ -61,7 +60,7 @@ func TestOddTraces(t *testing.T) {
 	text := func(s string) traceql.Value { return traceql.Value{Type: traceql.String, S: s} }
 	list := func(v ...traceql.Value) traceql.Value { return traceql.Value{Type: traceql.Array, A: v} }
 	a := &traceql.SearchAnswer{Traces: []traceql.TraceMatch{{
-		Summary: storage.Summary{Start: 5e9, End: 4e9},
+		Start: 5e9, End: 4e9,
 		Spansets: []traceql.Spanset{{Spans: []traceql.SpanMatch{{Start: 5e9, End: 4e9, Attributes: []traceql.Attribute{
 			{Name: "one", Value: list(text("x"))}, {Name: "two", Value: list(text("a"), text("b"))},
 		}}}}},

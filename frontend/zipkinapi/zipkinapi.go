@@ -60,8 +60,7 @@ func (a *api) handler() http.Handler {
 
 // badRequest converts a traceql.RequestError to an error with status 400.
 func badRequest(err error) error {
-	var bad *traceql.RequestError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*traceql.RequestError](err); ok {
 		return &frontend.Error{Code: http.StatusBadRequest, Msg: bad.Reason}
 	}
 	return err

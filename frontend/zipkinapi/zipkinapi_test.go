@@ -88,7 +88,7 @@ func own(t *testing.T) *trace.Trace {
 
 func newEngine(t *testing.T, traces ...*trace.Trace) *engine {
 	t.Helper()
-	e := &engine{Querier: ft.Querier{Stored: traces}, Source: rollupstest.Traces(traces)}
+	e := &engine{Stored: traces, Source: rollupstest.Traces(traces)}
 	var all [][]byte
 	for _, tr := range traces {
 		all = append(all, tr.Wire())

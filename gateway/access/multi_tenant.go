@@ -33,8 +33,7 @@ func (c *Control) authorizeMany(ctx context.Context, a *Request) (*Grant, error)
 			one.Account = "" // a page names the user of its first tenant
 		}
 		p, err := c.Authorize(ctx, &one)
-		var refusal *Refusal
-		if errors.As(err, &refusal) {
+		if refusal, ok := errors.AsType[*Refusal](err); ok {
 			refusal.Login, refusal.Denied = nil, nil // no redirect: logging in at one tenant would only lead to the next tenant's login
 			refusal.Renewed = authn.AddRenewed(renewed, refusal.Renewed)
 		}

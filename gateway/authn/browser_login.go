@@ -55,7 +55,7 @@ func newBrowserLogin(kind, tenant, secret, redirect, settings string, at identit
 	}
 	sessions := &sessionCookies{sealer, hashOf(with.CookieSecret, settings), with.Logouts}
 	logins, err := with.newSealer("login", tenant, secret, secure)
-	return &browserLogin{kind: kind, tenant: tenant, opts: with, provider: at, log: with.Log, sessions: sessions, logins: logins, renewals: renewals{peers: with.Peers, count: with.Renewals}}, err
+	return &browserLogin{kind: kind, tenant: tenant, opts: with, provider: at, log: with.Log, sessions: sessions, logins: logins, peers: with.Peers, count: with.Renewals}, err
 }
 
 // newSealer returns the cookieSealer of a tenant for cookies of some kind. The base path is part of the

@@ -3,6 +3,7 @@ package authn
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -47,9 +48,7 @@ func (i *testIssuer) gives(t *testing.T, o *OIDC, change map[string]any) http.Ha
 			t.Error("the verifier is another")
 		}
 		claims := map[string]any{"nonce": l.nonce()}
-		for k, v := range change {
-			claims[k] = v
-		}
+		maps.Copy(claims, change)
 		says(map[string]any{"access_token": "a", "token_type": "bearer", "refresh_token": "r", "id_token": i.token(t, claims)})(w, r)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -88,9 +89,7 @@ func sign(t *testing.T, alg jose.SignatureAlgorithm, key any, claims map[string]
 func (i *testIssuer) token(t *testing.T, change map[string]any) string {
 	t.Helper()
 	claims := map[string]any{"iss": i.URL, "sub": "u1", "aud": []string{"clew"}, "exp": time.Now().Add(time.Hour).Unix(), "iat": time.Now().Unix(), "email": "ann@example.test", "roles": []string{"a", "b"}}
-	for k, v := range change {
-		claims[k] = v
-	}
+	maps.Copy(claims, change)
 	return sign(t, jose.RS256, jose.JSONWebKey{Key: i.key, KeyID: i.id.Load().(string)}, claims)
 }
 

@@ -68,8 +68,7 @@ func (p *Peers) renew(ctx context.Context, path string, of [sha256.Size]byte, se
 	}
 	for _, at := range all {
 		answer, err := p.post(ctx, p.scheme+at+path, sealed)
-		var not *peerError
-		if !errors.As(err, &not) {
+		if _, ok := errors.AsType[*peerError](err); !ok {
 			return answer, err
 		}
 		if p.logLimit.Allow(at) {

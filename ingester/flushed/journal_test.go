@@ -30,7 +30,7 @@ func (p *positions) Next() wal.Position   { return p.next }
 func (p *positions) Oldest() wal.Position { return p.oldest }
 
 func id(of tenant.ID, seq uint64) portion.ID {
-	return portion.ID{Stream: portion.Stream{Tenant: of, Boot: uuid.UUID{1}, Builder: portion.Identity{Name: "i", Incarnation: uuid.UUID{2}}}, Seq: seq}
+	return portion.ID{Tenant: of, Boot: uuid.UUID{1}, Builder: portion.Identity{Name: "i", Incarnation: uuid.UUID{2}}, Seq: seq}
 }
 
 func set(of tenant.ID, seq uint64) portion.Set {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/storage/versions"
@@ -27,7 +26,7 @@ func TestCommon(t *testing.T) {
 		return &ring.Instance{Name: name, State: ring.Active, Roles: ring.Querier, Reads: reads}
 	}
 	entry := func(name string, s roster.State, reads versions.Set) roster.Entry {
-		return roster.Entry{Identity: portion.Identity{Name: name, Incarnation: uuid.UUID{1}}, State: s, Reads: reads}
+		return roster.Entry{Name: name, Incarnation: uuid.UUID{1}, State: s, Reads: reads}
 	}
 	for name, c := range map[string]struct {
 		ring   []*ring.Instance

@@ -234,8 +234,7 @@ func (l *Log) Rotate() {
 
 // fullOr converts an out-of-space error into *Full. Other errors remain permanent.
 func fullOr(err error, what string) error {
-	var full *Full
-	if errors.As(err, &full) {
+	if _, ok := errors.AsType[*Full](err); ok {
 		return err
 	}
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {

@@ -30,7 +30,7 @@ func (l *lab) newRemote(s *cachedStore) (*remote, error) {
 		return nil, err
 	}
 	l.Progress("%d blocks of %d spans are in the bucket after %.1f s", len(metas), s.Spans, time.Since(began).Seconds())
-	r := &remote{place: p, dataset: dataset{truth: s.Truth}, blocks: len(metas)}
+	r := &remote{place: p, truth: s.Truth, blocks: len(metas)}
 	r.from, r.to = r.truth.times()
 	return r, nil
 }

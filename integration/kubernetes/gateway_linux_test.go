@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -98,9 +99,7 @@ func sign(t *testing.T, token string, say map[string]any, key *rsa.PrivateKey) s
 	if err == nil {
 		err = json.Unmarshal(body, &claims)
 	}
-	for k, v := range say {
-		claims[k] = v
-	}
+	maps.Copy(claims, say)
 	if err == nil {
 		body, err = json.Marshal(claims)
 	}

@@ -56,7 +56,7 @@ type release struct {
 func (c *cluster) newRelease(t *testing.T, namespace string, perZone int) *release {
 	t.Helper()
 	c.must(t, "", "{apiVersion: v1, kind: Namespace, metadata: {name: "+namespace+", labels: {pod-security.kubernetes.io/enforce: restricted}}}")
-	return &release{kubelet: kubelet{t: t, api: c, namespace: namespace, containers: map[string]*container{}}, perZone: perZone}
+	return &release{t: t, api: c, namespace: namespace, containers: map[string]*container{}, perZone: perZone}
 }
 
 // values returns the arguments that set the release's values, and more.

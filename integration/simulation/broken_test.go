@@ -18,7 +18,7 @@ import (
 // first builds it.
 var (
 	a, b      = portion.Identity{Name: "a"}, portion.Identity{Name: "b"}
-	first     = portion.ID{Stream: portion.Stream{Tenant: tenant.Single, Boot: uuid.UUID{1}, Builder: a}, Seq: 1}
+	first     = portion.ID{Tenant: tenant.Single, Boot: uuid.UUID{1}, Builder: a, Seq: 1}
 	second    = portion.ID{Stream: first.Stream, Seq: 2}
 	blockOf   = ulid.ULID{1}
 	covers    = []block.Coverage{{Boot: first.Boot, Builder: "a", Intervals: block.Intervals{{From: 1, To: 1}}}}
@@ -91,7 +91,7 @@ func TestBroken(t *testing.T) {
 		{"an answer lacks a span and says so", "", func(_, now *state) { now.told[0].found, now.told[0].whole = nil, false }},
 		{"the list goes back", "I6", func(before, _ *state) { before.list.Version = 6 }},
 		{"coverage shrinks", "I6", func(before, _ *state) {
-			before.list.Coverage = []manifest.Stream{{Coverage: block.Coverage{Boot: first.Boot, Builder: "a", Intervals: block.Intervals{{From: 9, To: 9}}}}}
+			before.list.Coverage = []manifest.Stream{{Boot: first.Boot, Builder: "a", Intervals: block.Intervals{{From: 9, To: 9}}}}
 		}},
 		{"a query is answered that is too old", "I6", func(_, now *state) { now.recent[0].version = 4 }},
 		{"something is dropped before it is in the list", "I6", func(_, now *state) { now.dropped[a] = 6 }},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -79,9 +80,7 @@ func (l *portions) all() map[portion.ID]*sent {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := make(map[portion.ID]*sent, len(l.of))
-	for id, s := range l.of {
-		out[id] = s
-	}
+	maps.Copy(out, l.of)
 	return out
 }
 

@@ -146,7 +146,7 @@ func search(t testing.TB, batches []storage.Batch, r *traceql.SearchRequest) *tr
 			t.Fatal(err)
 		}
 		for i, m := range matches {
-			a.Traces = append(a.Traces, traceql.TraceMatch{Summary: storage.Summary{ID: rows.IDs[m], Start: rows.Start[m]}, Spansets: sets[i]})
+			a.Traces = append(a.Traces, traceql.TraceMatch{ID: rows.IDs[m], Start: rows.Start[m], Spansets: sets[i]})
 		}
 	}
 	slices.SortFunc(a.Traces, func(a, b traceql.TraceMatch) int {

@@ -48,7 +48,7 @@ type spec struct {
 func str(key, value string) spec {
 	t := parseTemplate(value)
 	if t.hasHole() {
-		return spec{name: key, instruction: instruction{kind: textual, text: t}}
+		return spec{name: key, kind: textual, text: t}
 	}
 	return plain(key, value)
 }
@@ -59,7 +59,7 @@ func plain(key, value string) spec {
 }
 
 func fixed(key string, enc func(tag byte, key []byte) []byte) spec {
-	return spec{name: key, instruction: instruction{kind: constant}, encode: []func(byte, []byte) []byte{enc}}
+	return spec{name: key, kind: constant, encode: []func(byte, []byte) []byte{enc}}
 }
 
 func integer(key string, value int64) spec {
@@ -75,7 +75,7 @@ func list(key string, values ...string) spec {
 }
 
 func oneOf(key string, values ...string) spec {
-	s := spec{name: key, instruction: instruction{kind: choice}}
+	s := spec{name: key, kind: choice}
 	for _, v := range values {
 		s.encode = append(s.encode, func(tag byte, k []byte) []byte { return appendString(nil, tag, k, v) })
 	}
@@ -91,7 +91,7 @@ func mostly(key string, values ...string) spec {
 
 // flag is a bool attribute that is true in trues out of 8 spans.
 func flag(key string, trues int) spec {
-	s := spec{name: key, instruction: instruction{kind: choice}}
+	s := spec{name: key, kind: choice}
 	for i := range 8 {
 		s.encode = append(s.encode, func(tag byte, k []byte) []byte { return appendBool(nil, tag, k, i < trues) })
 	}
@@ -99,19 +99,19 @@ func flag(key string, trues int) spec {
 }
 
 func intIn(key string, lo, hi uint32) spec {
-	return spec{name: key, instruction: instruction{kind: number, lo: lo, hi: hi}}
+	return spec{name: key, kind: number, lo: lo, hi: hi}
 }
 
 func sizeIn(key string, lo, hi uint32) spec {
-	return spec{name: key, instruction: instruction{kind: size, lo: lo, hi: hi}}
+	return spec{name: key, kind: size, lo: lo, hi: hi}
 }
 
 func amountIn(key string, lo, hi uint32) spec {
-	return spec{name: key, instruction: instruction{kind: amount, lo: lo, hi: hi}}
+	return spec{name: key, kind: amount, lo: lo, hi: hi}
 }
 
 func special(key string, kind attributeKind) spec {
-	return spec{name: key, instruction: instruction{kind: kind}}
+	return spec{name: key, kind: kind}
 }
 
 // compile encodes specs for fields with the given tag.

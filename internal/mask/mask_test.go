@@ -153,14 +153,14 @@ func TestText(t *testing.T) {
 }
 
 func TestValue(t *testing.T) {
-	for _, name := range strings.Fields(`http.request.header.authorization http.request.header.x-api-key http.request.header.cookie HTTP_COOKIE app.apiKey APIKEY
+	for name := range strings.FieldsSeq(`http.request.header.authorization http.request.header.x-api-key http.request.header.cookie HTTP_COOKIE app.apiKey APIKEY
 		my.Access-Token db.password user.passwordHash session.id app.user.phone_number customer.mobile phoneNumber contact.e-mail db.query.parameter.0
 		url.query.page http.request.body graphql.variables.id user.name billing.last_name gen_ai.prompt card_number`) {
 		if got := Value(name, "hush"); got != Hidden {
 			t.Errorf("%s: %s", name, got)
 		}
 	}
-	for _, name := range strings.Fields(`service.version k8s.pod.name http.route customer.id tenant.name gen_ai.usage.input_tokens gen_ai.token.type auth.method
+	for name := range strings.FieldsSeq(`service.version k8s.pod.name http.route customer.id tenant.name gen_ai.usage.input_tokens gen_ai.token.type auth.method
 		http.request.body.size db.operation.name db.query.summary server.address cache.key user_agent.original hotel db.user`) {
 		if got := Value(name, "plain"); got != "plain" {
 			t.Errorf("%s: %s", name, got)

@@ -122,7 +122,7 @@ var booleans = map[string]bool{"true": true, "yes": true, "on": true, "false": f
 // case-insensitive. File names are resolved by Locate, relative to the file from.
 func (f *Field) Set(v reflect.Value, text, from string) error {
 	if options, ok := f.tag.Lookup("oneof"); ok {
-		for _, o := range strings.Fields(options) {
+		for o := range strings.FieldsSeq(options) {
 			if strings.EqualFold(o, text) {
 				text = o
 			}

@@ -57,7 +57,7 @@ var stratumFields = [...]storage.Field{{Of: storage.OfService}, {Of: storage.OfR
 // takeCensus counts the row groups of a sample, and adds to the sample what it should not lack. The census has a
 // stratum for each origin of the sample.
 func takeCensus(ctx context.Context, s *sampler, x *block.Index, sample *counter) (*census, error) {
-	c := &census{stratumOf: map[origin]*stratum{}, grid: grid{times: extentOf(s.entry)}, storedAt: storedAt(s.entry)}
+	c := &census{stratumOf: map[origin]*stratum{}, times: extentOf(s.entry), storedAt: storedAt(s.entry)}
 	for starts := startsOf(s.entry); c.slots == 0 || c.slots > censusSlots; {
 		c.slotWidth = stepAfter(c.slotWidth)
 		c.first = starts.from / c.slotWidth

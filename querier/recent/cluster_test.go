@@ -82,7 +82,7 @@ func newCluster(t *testing.T, zones ...string) *cluster {
 }
 
 func (c *cluster) join(name, zone string) *ingester {
-	i := &ingester{cluster: c, Identity: portion.Identity{Name: name, Incarnation: uuid.New()}, zone: zone, alive: true}
+	i := &ingester{cluster: c, Name: name, Incarnation: uuid.New(), zone: zone, alive: true}
 	if _, err := c.roster.Serve(c.Context(), i.Identity, zone); err != nil {
 		c.Fatal(err)
 	}

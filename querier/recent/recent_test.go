@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/internal/cluster/roster"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -66,7 +65,7 @@ func TestAnswers(t *testing.T) {
 		}, 0, "ingester i0: the ring does not list it as alive; ingester i1: the ring does not list it as alive; ingester i2: the ring does not list it as alive", 0, 0},
 		"each answer names another owner": {func(c *cluster, i []*ingester) {
 			for n := range maxRounds {
-				o := &ingester{cluster: c, Identity: portion.Identity{Name: fmt.Sprint("x", n)}, hidden: true}
+				o := &ingester{cluster: c, Name: fmt.Sprint("x", n), hidden: true}
 				c.ingesters = append(c.ingesters, o)
 				c.hold(i[0], o)
 				i[0] = o

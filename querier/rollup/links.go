@@ -143,7 +143,7 @@ func (q *query) findClaims(ctx context.Context, all *rollups.Links, round []*lin
 		if known[p] || q.set.Sources[p.Source].Failed || !p.Starts.Overlaps(snapshot.Extent{From: from, To: to}) {
 			continue
 		}
-		other := &linking{correction: correction{part: p}, view: q.set.ViewOf(p).OfAllShards()}
+		other := &linking{part: p, view: q.set.ViewOf(p).OfAllShards()}
 		other.links, _ = cachedLinks.Get(q.cache, q.linksKey(other.view))
 		step, done := memory.Step(ctx)
 		err := q.readLinks(step, []*linking{other})

@@ -63,7 +63,7 @@ func (s *Snapshot) liveParts(ctx context.Context, i int32) ([]*Part, error) {
 		if mark == 0 { // a block in another process has no identity here, so nothing is reused for it
 			mark = rand.Uint64() | 1
 		}
-		parts[n] = &Part{Key: duplicates.Key{Mark: mark}, Source: i, Batch: n, Starts: Extent{times.MinStart, times.MaxStart}}
+		parts[n] = &Part{Mark: mark, Source: i, Batch: n, Starts: Extent{times.MinStart, times.MaxStart}}
 	}
 	return parts, nil
 }

@@ -164,7 +164,7 @@ func (f *Finder) eachIDList(ctx context.Context, i int32, yield func(idList, []t
 		if err != nil {
 			return err
 		}
-		list := idList{Key: duplicates.Key{Mark: t.Mark}}
+		list := idList{Mark: t.Mark}
 		if t.Mark != 0 && t.Source != 0 && t.Ordinals == nil {
 			list = idList{duplicates.Key{Mark: t.Source}, t.Ordinal, uint32(len(t.IDs))}
 		}

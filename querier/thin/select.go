@@ -149,7 +149,7 @@ func (s *selector) verdictOf(e *manifest.Entry, f *fragment) verdict {
 	fate, position, holders := s.fates[f.fate], retention.Position(&f.id), s.holders(e, f)
 	own, age := s.Now.Sub(retention.HourOf(e)), s.Now.Sub(newest(holders))
 	keep, rule := fate.Of(position)
-	v := verdict{lane: lane{hour: retention.HourOf(e).Unix(), share: e.Share(), weight: e.Weight()}, rule: rule}
+	v := verdict{hour: retention.HourOf(e).Unix(), share: e.Share(), weight: e.Weight(), rule: rule}
 	switch {
 	case age >= keep && !slices.ContainsFunc(holders, func(e *manifest.Entry) bool { return !s.inJob[e] }):
 		v.remove = true

@@ -14,7 +14,7 @@ func TestDocs(t *testing.T) {
 	}
 	fenced := false
 	queries := 0
-	for _, line := range strings.Split(string(b), "\n") {
+	for line := range strings.SplitSeq(string(b), "\n") {
 		if strings.HasPrefix(line, "```") {
 			fenced = line == "```traceql"
 			continue

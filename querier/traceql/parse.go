@@ -47,7 +47,7 @@ func (l Limits) Parse(text string) (*Query, error) {
 	if l.Bytes > 0 && len(text) > l.Bytes {
 		return nil, errorAt(text[:l.Bytes], l.Bytes, fmt.Sprintf("the query has more than %d bytes", l.Bytes))
 	}
-	p := parser{lexer: lexer{text: text}, limits: l}
+	p := parser{text: text, limits: l}
 	if !utf8.ValidString(text) {
 		return nil, errorAt(text, len(strings.ToValidUTF8(upToInvalid(text), "")), "the query is not valid UTF-8")
 	}

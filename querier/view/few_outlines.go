@@ -119,7 +119,7 @@ func addOutlines(ctx context.Context, b storage.Batch, traces []uint32, to map[u
 
 // outline describes the rows [from, to), which are those of one trace.
 func (c spanColumns) outline(from, to int) storage.Outline {
-	o := storage.Outline{Summary: storage.Summary{Start: math.MaxUint64, Spans: to - from}}
+	o := storage.Outline{Start: math.MaxUint64, Spans: to - from}
 	starts, durations := c[storage.OfStart].Ints(), c[storage.OfDuration].Ints()
 	services, root := map[string]storage.ServiceCount{}, -1
 	for row := from; row < to; row++ {

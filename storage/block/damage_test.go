@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -120,9 +121,7 @@ func TestDamage(t *testing.T) {
 				bad = bad[:r.IntN(len(good))]
 			}
 			damaged := blocktest.Memory{}
-			for o, b := range objects {
-				damaged[o] = b
-			}
+			maps.Copy(damaged, objects)
 			damaged[name] = bad
 			got, err := everything(damaged, ids)
 			if err != nil {

@@ -128,10 +128,7 @@ func parseAnyValue(b []byte) (typ ValueType, v value, ok bool) {
 	case f.Num == 1 && f.Wire == 2:
 		return String, value{data: f.Data}, true
 	case f.Num == 2 && f.Wire == 0:
-		v.bits = f.Val
-		if v.bits > 1 {
-			v.bits = 1
-		}
+		v.bits = min(f.Val, 1)
 		return Bool, v, true
 	case f.Num == 3 && f.Wire == 0:
 		v.bits = f.Val

@@ -157,7 +157,7 @@ func (p *Part) Outlines(ctx context.Context, ordinals []uint32, _ bool) ([]stora
 // summarize calls yield with the index and the summary of each of some traces, in any order.
 func (s *Set) summarize(ctx context.Context, ordinals []uint32, yield func(i int, sum storage.Summary, w *summarizer)) error {
 	var withCopies []int
-	w := summarizer{orderer: orderer{s: s}}
+	w := summarizer{s: s}
 	s.mu.RLock()
 	for i, t := range ordinals {
 		if i%1024 == 0 && ctx.Err() != nil {

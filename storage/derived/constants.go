@@ -178,11 +178,11 @@ func isHTTPStatus(n int) bool {
 // collections has the exceptions to the rule that the name of a collection ends with s.
 var collections = func() map[string]bool {
 	m := map[string]bool{}
-	for _, word := range strings.Fields("account article booking cart category comment company customer employee event group id invoice " +
+	for word := range strings.FieldsSeq("account article booking cart category comment company customer employee event group id invoice " +
 		"issue item job member message order org people person post product profile project session task team tenant ticket user") {
 		m[word] = true
 	}
-	for _, word := range strings.Fields("apis archives codes docs errors forms reports statistics stats status steps taxes terms versions") {
+	for word := range strings.FieldsSeq("apis archives codes docs errors forms reports statistics stats status steps taxes terms versions") {
 		m[word] = false
 	}
 	return m

@@ -297,12 +297,7 @@ func (r *signReader) isRuledOut(t *signTest, f storage.Field) bool {
 }
 
 func (t *signTest) appliesToAny(byRow []signs) bool {
-	for _, s := range byRow {
-		if t.appliesTo(s) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(byRow, t.appliesTo)
 }
 
 func (r *signReader) apply(ctx context.Context, t *signTest, f storage.Field, to *signColumn) error {

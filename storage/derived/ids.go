@@ -214,7 +214,7 @@ func emailEnd(s string, i int) int {
 // ed25519.
 var standards = func() map[string]bool {
 	m := map[string]bool{}
-	for _, word := range strings.Fields("aes cp crc curve ed es fips gpt http https ieee iso oauth pkcs poly rfc rsa sha soap ssl tls utf v version win windows x") {
+	for word := range strings.FieldsSeq("aes cp crc curve ed es fips gpt http https ieee iso oauth pkcs poly rfc rsa sha soap ssl tls utf v version win windows x") {
 		m[word] = true
 	}
 	return m

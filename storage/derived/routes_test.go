@@ -88,7 +88,7 @@ POST /orders/{id}/{action} | /orders/7/cancel
 
 func TestDeclaredConstants(t *testing.T) {
 	var routes []example
-	for _, route := range strings.Fields(`/errors/404 /500.html /2024-01/orders/{id} /2015-03-31/functions /admin/api/2024-10/shop.json
+	for route := range strings.FieldsSeq(`/errors/404 /500.html /2024-01/orders/{id} /2015-03-31/functions /admin/api/2024-10/shop.json
 		/reports/2024 /wizard/step/2 /top-10 /tax/1099/{form} /export2024 api/2024-01/orders/<int:pk>/ /years/{y:range(1900,2100)}`) {
 		routes = append(routes,
 			example{"GET " + route, attrs{"http.route": route}, "GET " + route},

@@ -23,7 +23,7 @@ func TestThinningIsStored(t *testing.T) {
 func TestThinIsRefusedAfterOtherRemovals(t *testing.T) {
 	input, rollups := &Entry{ID: ulid.ULID{1}, Normal: Part{Rows: 1, Traces: 1}}, &Entry{ID: ulid.ULID{2}, Normal: Part{MaxEnd: 1}}
 	before := &State{Blocks: []*Entry{input}}
-	op := Thin{Replace: Replace{Job: ulid.ULID{9}, Inputs: []ulid.ULID{input.ID}, Outputs: []*Entry{{ID: ulid.ULID{3}, Normal: Part{MaxEnd: 1}}}, Why: Merged}, OnlyAfter: before}
+	op := Thin{Job: ulid.ULID{9}, Inputs: []ulid.ULID{input.ID}, Outputs: []*Entry{{ID: ulid.ULID{3}, Normal: Part{MaxEnd: 1}}}, Why: Merged, OnlyAfter: before}
 	for _, s := range []*State{{Blocks: before.Blocks, LastTombstone: 1}, {Blocks: []*Entry{input, rollups}}} {
 		if _, err := op.Apply(s); !errors.Is(err, ErrRefused) {
 			t.Errorf("%+v: %v", s, err)
@@ -40,7 +40,7 @@ func TestThinIsRefusedAfterOtherRemovals(t *testing.T) {
 
 func TestThinNeedsOnlyLinkedBlocks(t *testing.T) {
 	input, linked, rollups := &Entry{ID: ulid.ULID{1}}, &Entry{ID: ulid.ULID{2}}, &Entry{ID: ulid.ULID{4}, Normal: Part{MaxEnd: 1}}
-	sent := Thin{Replace: Replace{Job: ulid.ULID{9}, Inputs: []ulid.ULID{input.ID}, Outputs: []*Entry{{ID: ulid.ULID{3}}}, Why: Merged}, LastTombstone: 5, Needs: []ulid.ULID{linked.ID}}
+	sent := Thin{Job: ulid.ULID{9}, Inputs: []ulid.ULID{input.ID}, Outputs: []*Entry{{ID: ulid.ULID{3}}}, Why: Merged, LastTombstone: 5, Needs: []ulid.ULID{linked.ID}}
 	request, ok := encodeChanges([]*change{{ops: []Op{sent}}})
 	received, err := decodeChanges(request)
 	if !ok || err != nil {

@@ -80,8 +80,8 @@ var stackStarts = []*regexp.Regexp{regexp.MustCompile(`\n[ \t]*` + thrownType), 
 
 // stackIn returns the stack trace that follows a logger's prefix and message, or "".
 func stackIn(text string) string {
-	if at := strings.Index(text, pythonHeading); at >= 0 {
-		return text[strings.LastIndexByte(text[:at], '\n')+1:]
+	if before, _, ok := strings.Cut(text, pythonHeading); ok {
+		return text[strings.LastIndexByte(before, '\n')+1:]
 	}
 	beforeFrames := text[:max(firstFrame(text), 0)]
 	for _, start := range stackStarts {

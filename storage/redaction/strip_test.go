@@ -90,7 +90,7 @@ func (unreadable) Has(context.Context, []trace.ID) (storage.Bitmap, error) {
 // TestStripFailsClosed checks that spans are never returned with an attribute that may be redacted.
 func TestStripFailsClosed(t *testing.T) {
 	request := randomRequest(t, rand.New(rand.NewPCG(1, 2)))
-	rules := redaction.List{{Attribute: redaction.Attribute{Key: "a"}, Traces: unreadable{}}}
+	rules := redaction.List{{Key: "a", Traces: unreadable{}}}
 	if out, err := rules.Strip(t.Context(), request); err == nil || out != nil {
 		t.Errorf("without the set of traces: %d bytes, %v", len(out), err)
 	}

@@ -45,7 +45,7 @@ func YAML(cfg any, comments map[string]string) []byte {
 func wrap(text string, width int) (lines []string) {
 	for given := range strings.SplitSeq(text, "\n") {
 		line := ""
-		for _, word := range strings.Fields(given) {
+		for word := range strings.FieldsSeq(given) {
 			if line != "" && len(line)+1+len(word) > width {
 				lines = append(lines, line)
 				line = ""

@@ -7,6 +7,7 @@ import (
 	"mime"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -98,12 +99,7 @@ func (c *http1Conn) Write(b []byte) (int, error) {
 }
 
 func isMethod(b []byte) bool {
-	for _, m := range []string{"GET ", "POST", "PUT ", "HEAD", "OPTI", "DELE", "PATC"} {
-		if string(b) == m {
-			return true
-		}
-	}
-	return false
+	return slices.Contains([]string{"GET ", "POST", "PUT ", "HEAD", "OPTI", "DELE", "PATC"}, string(b))
 }
 
 const (

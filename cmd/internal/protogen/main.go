@@ -44,7 +44,7 @@ func run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		req, err := proto.Marshal(&pluginpb.CodeGeneratorRequest{FileToGenerate: []string{name}, Parameter: proto.String("paths=source_relative"), ProtoFile: files})
+		req, err := proto.Marshal(&pluginpb.CodeGeneratorRequest{FileToGenerate: []string{name}, Parameter: new("paths=source_relative"), ProtoFile: files})
 		if err != nil {
 			return err
 		}

@@ -29,7 +29,7 @@ func (p platform) file(prefix, suffix string) string {
 }
 
 func parsePlatforms(list string) (all []platform, err error) {
-	for _, s := range strings.Split(list, ",") {
+	for s := range strings.SplitSeq(list, ",") {
 		system, arch, ok := strings.Cut(s, "/")
 		if !ok || system == "" || arch == "" {
 			return nil, fmt.Errorf("-platforms: %q: want system/architecture, as in linux/amd64", s)

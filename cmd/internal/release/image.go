@@ -78,7 +78,7 @@ type (
 
 // configOf returns the runtime configuration of the image. It matches the Dockerfile.
 func configOf(p platform, version, revision string, at time.Time) imageConfig {
-	c := imageConfig{Created: at, imagePlatform: imagePlatform{OS: p.OS, Architecture: p.Arch}}
+	c := imageConfig{Created: at, OS: p.OS, Architecture: p.Arch}
 	c.Config.User = fmt.Sprintf("%d:%d", userID, userID)
 	c.Config.Env = []string{"PATH=/" + binDir, "CLEW_DATA_DIR=/" + dataDir, "CLEW_LISTEN_HOST=0.0.0.0"}
 	c.Config.Entrypoint = []string{"/" + binDir + "/clew"}

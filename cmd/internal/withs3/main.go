@@ -19,8 +19,7 @@ import (
 
 func main() {
 	if err := run(os.Args[1:]); err != nil {
-		var exit *exec.ExitError
-		if !errors.As(err, &exit) { // otherwise clew has already printed the error
+		if _, ok := errors.AsType[*exec.ExitError](err); !ok { // otherwise clew has already printed the error
 			fmt.Fprintln(os.Stderr, err)
 		}
 		os.Exit(1)

@@ -123,8 +123,8 @@ func (t *spanTree) compareStarts(a, b int32) int {
 func fieldsOf(of *spans.Span) spanFields {
 	peer, system := calleeOf(of)
 	return spanFields{
-		label: label{service: cmp.Or(of.Service, trace.UnknownService), namespace: of.Namespace, operation: of.Operation, peer: peer, system: system, kind: of.Kind},
-		id:    of.ID, start: of.Start, duration: trace.Duration(of.Start, of.End),
+		service: cmp.Or(of.Service, trace.UnknownService), namespace: of.Namespace, operation: of.Operation, peer: peer, system: system, kind: of.Kind,
+		id: of.ID, start: of.Start, duration: trace.Duration(of.Start, of.End),
 		statement: of.Text(semconv.DBQuery), outcome: of.Outcome(), code: of.Code(), resent: of.Number(semconv.ResendCount) > 0,
 		left: int(of.Left), parentLeft: int(of.ParentLeft),
 	}

@@ -107,7 +107,7 @@ func TestTimerThatStops(t *testing.T) {
 
 // queueOf returns a queue that gets ten messages a minute for two hours.
 func queueOf(at func(minute int) (taken, wait float64)) *Entry {
-	e := &Entry{Key: Key{Type: Queue}, First: origin, Minutes: make([]Minute, 2*hour)}
+	e := &Entry{Type: Queue, First: origin, Minutes: make([]Minute, 2*hour)}
 	for i := range e.Minutes {
 		taken, wait := at(i)
 		e.Minutes[i].Sent = 10

@@ -9,7 +9,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -38,7 +37,7 @@ func (r *retries) SearchTraceQL(context.Context, tenant.ID, *traceql.SearchReque
 		if r.searches > 1 && i < r.succeed { // the first search is for the failures
 			attempts = append(attempts, attempt(2))
 		}
-		a.Traces = append(a.Traces, traceql.TraceMatch{Summary: storage.Summary{ID: trace.ID{byte(i)}}, Spansets: []traceql.Spanset{{Spans: attempts}}})
+		a.Traces = append(a.Traces, traceql.TraceMatch{ID: trace.ID{byte(i)}, Spansets: []traceql.Spanset{{Spans: attempts}}})
 	}
 	return a, nil
 }
@@ -50,7 +49,7 @@ func TestPageEndsOnceRetriesSucceedAgain(t *testing.T) {
 	outage := Condition{Key: e.Key, Signal: Failed, Since: origin + hour, Last: origin + hour + 9, Fired: origin + hour + 2, Hold: defaultHold, Usual: floor, Share: 1}
 	for succeed, wantOpen := range map[int]bool{100: false, 30: true, 0: true} {
 		to := e.minute(e.running())
-		j := &judge{Request: Request{From: to - 10, To: to, Known: []Condition{outage}, Settings: Settings{}.withDefaults()}, first: origin}
+		j := &judge{From: to - 10, To: to, Known: []Condition{outage}, Settings: Settings{}.withDefaults(), first: origin}
 		j.source = &retries{succeed: succeed}
 		j.reader = traffic.NewReader(j.source, j.Rules, origin, to+1)
 		j.survey = newSurvey(origin, to)

@@ -110,7 +110,7 @@ func poisson(rng *rand.Rand, mean float64) (n float64) {
 
 // steady returns days of independent requests, of which a share fails.
 func steady(rng *rand.Rand, days int, perMinute, failing float64) *Entry {
-	e := &Entry{Key: Key{Type: Operation}, First: origin, Minutes: make([]Minute, days*day)}
+	e := &Entry{Type: Operation, First: origin, Minutes: make([]Minute, days*day)}
 	for i := range e.Minutes {
 		failed := poisson(rng, perMinute*failing)
 		e.Minutes[i].AddPoint(&rollups.Point{Calls: failed + poisson(rng, perMinute*(1-failing)), Errors: failed})

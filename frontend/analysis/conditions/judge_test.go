@@ -32,7 +32,7 @@ func pagesOfService(t *testing.T, minutes int, operations map[string]func(minute
 	}
 	all = append(all, sum)
 	for now := hour; now < minutes; now++ {
-		j := &judge{Request: Request{To: sum.minute(now), Known: known}, first: origin, checks: maxChecks, rechecks: maxRechecks}
+		j := &judge{To: sum.minute(now), Known: known, first: origin, checks: maxChecks, rechecks: maxRechecks}
 		j.environment = j.newEntry(Key{Type: Environment})
 		entries := slices.Clone(all)
 		for i, e := range all {
@@ -80,7 +80,7 @@ func TestRenamedConsumerIsNotStuck(t *testing.T) {
 	const end = stops + 6
 	queue := rollups.Node{Name: "orders", Kind: rollups.Queue}
 	edge := func(client, server rollups.Node, from, to rollups.Minute) rollups.Series {
-		s := rollups.Series{Key: rollups.Key{Client: client, Server: server, Role: derived.RoleRequest}}
+		s := rollups.Series{Client: client, Server: server, Role: derived.RoleRequest}
 		for m := from; m < to; m++ {
 			s.Points = append(s.Points, rollups.Point{Minute: origin + m, Calls: 10})
 		}
@@ -93,7 +93,7 @@ func TestRenamedConsumerIsNotStuck(t *testing.T) {
 			edge(queue, rollups.Node{Name: "old", Kind: rollups.Service}, 0, stops),
 			edge(queue, rollups.Node{Name: "other", Kind: rollups.Service}, otherBegins, end),
 		}
-		j := &judge{Request: Request{From: origin + stops, To: origin + end}, first: origin, source: noSpans{err: errors.New("unread")}}
+		j := &judge{From: origin + stops, To: origin + end, first: origin, source: noSpans{err: errors.New("unread")}}
 		j.environment = j.newEntry(Key{Type: Environment})
 		j.survey = newSurvey(j.first, j.To)
 		for i := range edges {
@@ -108,7 +108,7 @@ func TestRenamedConsumerIsNotStuck(t *testing.T) {
 
 func TestNamesStayTextInQueries(t *testing.T) {
 	for _, name := range []string{`a" || true || "`, `back\slash\`, "two\nlines", "`} {", "\xff\x00é"} {
-		known := Condition{Key: Key{Type: Operation, Service: name, Name: "GET " + name}, Signal: Failed, Since: origin, Last: origin, Fired: origin + 1}
+		known := Condition{Type: Operation, Service: name, Name: "GET " + name, Signal: Failed, Since: origin, Last: origin, Fired: origin + 1}
 		a, err := Judge(t.Context(), noSpans{}, tenant.Single, Request{From: origin, To: origin + 5, Known: []Condition{known}})
 		if err != nil || len(a.Conditions) != 1 {
 			t.Fatalf("%q: %v, %+v", name, err, a)

@@ -32,7 +32,7 @@ func countsOf(rng *rand.Rand, key Key, minutes int, weight float64, at func(minu
 				p.Durations.Observe(int64((0.05 + s.delay) * 1e9))
 			}
 			p.Durations.Coarsen()
-			e.add(&rollups.Series{Key: rollups.Key{Facts: derived.Facts(0).WithOutcome(outcome)}, Points: []rollups.Point{p}}, true)
+			e.add(&rollups.Series{Facts: derived.Facts(0).WithOutcome(outcome), Points: []rollups.Point{p}}, true)
 		}
 		add(derived.OutcomeFailed, s.failing)
 		add(derived.OutcomeRefused, s.refused)

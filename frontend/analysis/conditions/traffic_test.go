@@ -50,7 +50,7 @@ func requestsOf(rng *rand.Rand, end, most float64, at func(second float64) shape
 
 // entryAt returns the counts from a minute on, as they are at a second. Spans arrive five seconds after their end.
 func entryAt(t Type, all []request, from int, now float64) *Entry {
-	e := &Entry{Key: Key{Type: t, Service: "web"}, First: origin + rollups.Minute(from), Minutes: make([]Minute, int(now/60)-from+1)}
+	e := &Entry{Type: t, Service: "web", First: origin + rollups.Minute(from), Minutes: make([]Minute, int(now/60)-from+1)}
 	for _, r := range all {
 		if r.at < 60*float64(from) || r.at+r.seconds+5 > now {
 			continue
@@ -61,7 +61,7 @@ func entryAt(t Type, all []request, from int, now float64) *Entry {
 		if r.outcome == derived.OutcomeFailed {
 			p.Errors = 1
 		}
-		e.add(&rollups.Series{Key: rollups.Key{Facts: derived.Facts(0).WithOutcome(r.outcome)}, Points: []rollups.Point{p}}, true)
+		e.add(&rollups.Series{Facts: derived.Facts(0).WithOutcome(r.outcome), Points: []rollups.Point{p}}, true)
 	}
 	e.Watched = e.firstRequest()
 	return e

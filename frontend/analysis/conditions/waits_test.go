@@ -21,8 +21,8 @@ func TestWaitsOfAPromptQueueAreSeldomRead(t *testing.T) {
 	}
 	reads := 0
 	for now := History; now <= minutes; now++ {
-		e := &Entry{Key: Key{Type: Queue}, First: origin, Minutes: all[:now+1]}
-		j := &judge{Request: Request{From: e.minute(now - waitsBefore), To: e.minute(now)}}
+		e := &Entry{Type: Queue, First: origin, Minutes: all[:now+1]}
+		j := &judge{From: e.minute(now - waitsBefore), To: e.minute(now)}
 		if !j.mayHaveNewLag(e) {
 			t.Fatalf("at minute %d, a request without an earlier answer reads no waits", now)
 		}

@@ -59,7 +59,7 @@ func (c *candidate) count(of *compared) (n sides) {
 
 // candidateOf returns the candidate that has any of some values of an attribute.
 func candidateOf(a *Difference, values []Value) candidate {
-	c := candidate{Cause: Cause{Attribute: a.Attribute}, evidence: values[0].evidence, interval: a.interval}
+	c := candidate{Attribute: a.Attribute, evidence: values[0].evidence, interval: a.interval}
 	var texts, conditions []string
 	for _, v := range values {
 		c.Affected, c.Others = min(c.Affected+v.Selected, 1), min(c.Others+v.Rest, 1)

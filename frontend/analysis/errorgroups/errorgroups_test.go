@@ -180,7 +180,7 @@ func TestNewCauseUnderAnOldWrapper(t *testing.T) {
 	wrap(-time.Minute, "OldError: no item 7")
 	wrap(time.Minute, "OldError: no item 8")
 	wrap(time.Minute, "NewError: status 503")
-	for _, name := range strings.Fields("ann bob cid dan eve") {
+	for name := range strings.FieldsSeq("ann bob cid dan eve") {
 		wrap(time.Minute, "NameError: no user "+name)
 	}
 	l.Push("a", false)

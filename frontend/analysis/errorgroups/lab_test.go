@@ -98,7 +98,7 @@ func fail(s ptrace.Span, message string) {
 // find asks for the errors of tenant a; change may be nil.
 func (l *fixture) find(ctx context.Context, change func(*finder)) *Answer {
 	l.Helper()
-	f := &finder{Request: Request{Start: l.start, End: l.start.Add(time.Hour), Before: 24 * time.Hour, Stacks: true}, bounds: defaultBounds, q: l.via, tenant: "a"}
+	f := &finder{Start: l.start, End: l.start.Add(time.Hour), Before: 24 * time.Hour, Stacks: true, bounds: defaultBounds, q: l.via, tenant: "a"}
 	if change != nil {
 		change(f)
 	}

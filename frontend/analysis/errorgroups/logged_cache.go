@@ -114,7 +114,7 @@ func (u unpacker) unpack(id trace.ID, packed *packedTrace) *joinedTrace {
 	for _, e := range packed.errors {
 		if e.first {
 			key := errorcount.SpanKey{Start: e.start, Trace: id, Span: e.span}
-			t.spans = append(t.spans, joinedSpan{Classified: errorcount.Classified{SpanKey: key, Site: e.site}, end: e.end,
+			t.spans = append(t.spans, joinedSpan{SpanKey: key, Site: e.site, end: e.end,
 				handled: e.handled, unlikeRecord: e.unlikeRecord})
 		}
 		class := u[e.class]

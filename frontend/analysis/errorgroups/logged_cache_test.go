@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/engine/call"
-	"github.com/clewtrace/clew/internal/engine/errorcount"
 	"github.com/clewtrace/clew/internal/engine/errorkind"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/cache"
@@ -48,7 +47,7 @@ func TestTheLargestRangeFitsIntoTheCache(t *testing.T) {
 	for n := range traces {
 		members := make([]member, defaultBounds.joinedSpans/defaultBounds.joinedTraces)
 		for i := range members {
-			members[i] = member{changed: true, span: &span{Span: errorcount.Span{Exceptions: []errorkind.Exception{ofUser(7919 * (n*len(members) + i))}}}}
+			members[i] = member{changed: true, span: &span{Exceptions: []errorkind.Exception{ofUser(7919 * (n*len(members) + i))}}}
 		}
 		joined := j.changesOf(members, func(*span) bool { return true })
 		packed := p.pack(joined)

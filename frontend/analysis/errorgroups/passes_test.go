@@ -18,8 +18,8 @@ import (
 
 // probesOfCanary selects the SERVER spans that fixture.request gives to the service canary.
 func probesOfCanary() Probes {
-	s := rollups.Series{Points: make([]rollups.Point, 1)}
-	s.Key = rollups.Key{Service: "canary", Operation: "work", Kind: int32(server), Role: derived.RoleProbe}
+	s := rollups.Series{Points: make([]rollups.Point, 1),
+		Key: rollups.Key{Service: "canary", Operation: "work", Kind: int32(server), Role: derived.RoleProbe}}
 	s.Points[0].Errors = 1
 	return OfFailedProbes(traffic.NewReader(nil, traffic.Rules{}, 0, 0), []rollups.Series{s})
 }

@@ -240,7 +240,7 @@ func episodesOf(s *subject, found ...*changes.Change) (episodes []*episode) {
 		episodes = append(episodes, &episode{
 			subject: s, from: c.From, to: c.To, ongoing: c.Ongoing, noticed: c.Noticed, superseded: c.Superseded, supersedes: c.Supersedes,
 			test: c.Test, evidence: c.Evidence, usual: c.Usual, during: c.During, baselineSteps: c.BaselineSteps,
-			began: c.Began, counted: counted{period: c.Period},
+			began: c.Began, period: c.Period,
 		})
 	}
 	return episodes

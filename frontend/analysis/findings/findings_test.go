@@ -241,7 +241,7 @@ func TestFind(t *testing.T) {
 		"late spans of a callee": {flows: []flow{{Key: pay, at: change(0, 0, 0, 0)}, {Key: edge("web", "pay", rollups.Service), at: change(0, 0, 0, 0)},
 			{Key: edge("web", "pay", rollups.External), at: func(m int) (int, float64, float64) { return 200 * min(max(m+3, 0), 1), 0.1, 10 }}}},
 		"an inner operation": {want: "slow pay sign -5.. []", flows: []flow{
-			{Key: pay, at: change(-5, 0, 0, 50)}, {Key: rollups.Key{Service: "pay", Operation: "sign", Kind: 1}, at: change(-5, 0, 0, 50)}}},
+			{Key: pay, at: change(-5, 0, 0, 50)}, {Service: "pay", Operation: "sign", Kind: 1, at: change(-5, 0, 0, 50)}}},
 		"a whole service":               {want: "slow pay  -5.. []", flows: []flow{{Key: pay, at: change(-5, 0, 0, 50)}, {Key: operation("pay", "refund"), at: change(-5, 0, 0, 50)}}},
 		"a small region":                {flows: regions(change(-25, 0, 0.2, 10)), want: `errors pay charge -25.. [] resource.cloud.region = "far"`},
 		"a region that always was slow": {flows: regions(change(-1000, 0, 0, 60))},

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -170,7 +169,7 @@ func TestEarlierDays(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			source := flows{minutes: 8 * day, list: []flow{{Key: operation("pay", "charge"), at: c.at},
-				{Key: rollups.Key{Service: "web", Operation: "GET /", Kind: kindServer}, at: func(int) (int, float64, float64) { return 1, 0, -10 }}}}
+				{Service: "web", Operation: "GET /", Kind: kindServer, at: func(int) (int, float64, float64) { return 1, 0, -10 }}}}
 			a, err := Find(t.Context(), withoutMatches{source}, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
 			if err != nil {
 				t.Fatal(err)

@@ -28,7 +28,7 @@ type trait func(*linked)
 
 // madeUp returns an episode of a route that goes on since step 20. A change of traffic is a fall by half.
 func madeUp(k Kind, name string, traits ...trait) *linked {
-	s := &subject{identity: identity{service: traffic.Service{Name: name}, operation: "serve"}, entry: true}
+	s := &subject{service: traffic.Service{Name: name}, operation: "serve", entry: true}
 	e := &linked{traced: untraced(&episode{subject: s, from: 20, to: 30, ongoing: true})}
 	switch k {
 	case Errors:
@@ -79,7 +79,7 @@ func TestCauseOfCount(t *testing.T) {
 		ownFault   trait = func(e *linked) { e.verdict = new(verdict) }
 		moreSpans  trait = func(e *linked) { e.sameSpeed = true }
 		scheduled  trait = func(e *linked) { e.period = 5 }
-		inMessages trait = func(e *linked) { e.sampled = []*span{{identity: identity{kind: kindConsumer}}} }
+		inMessages trait = func(e *linked) { e.sampled = []*span{{kind: kindConsumer}} }
 	)
 	const none = -1
 	for name, c := range map[string]struct {

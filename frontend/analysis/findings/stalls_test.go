@@ -86,7 +86,7 @@ func ratesAndPortal(calls string, l lost, i int, rng *rand.Rand) *step {
 		return server("portal", 5, redis(l.portalsRedis))
 	}
 	rates := server("rates", 5+some(l.own))
-	for _, name := range strings.Fields(calls) {
+	for name := range strings.FieldsSeq(calls) {
 		rates.children = append(rates.children, map[string]*step{
 			"redis": redis(some(l.redis)),
 			"maps":  peer("maps", 30+some(l.maps)),

@@ -234,7 +234,7 @@ func (fl *fleet) serviceOf(n rollups.Node) traffic.Service {
 // service returns the subjects of a service. An edge may name one that has no operation in the timeline.
 func (fl *fleet) service(name traffic.Service) *service {
 	if fl.services[name] == nil {
-		sv := &service{whole: &subject{identity: identity{service: name}, role: whole}, requests: fl.line.countsOf()}
+		sv := &service{whole: &subject{service: name, role: whole}, requests: fl.line.countsOf()}
 		fl.services[name], fl.ordered, fl.byRole[subjectKey{sv.whole.identity, whole}] = sv, append(fl.ordered, sv), sv.whole
 	}
 	return fl.services[name]
@@ -374,7 +374,7 @@ func (fl *fleet) addIncoming(e *rollups.Series) {
 			sv.called[fl.line.stepOf(e.Points[i].Minute)] += e.Points[i].Calls
 		}
 	case rollups.Queue:
-		s := &subject{identity: identity{service: sv.whole.service, dependency: e.Client}, role: consuming, address: e.Client.Name, points: e.Points}
+		s := &subject{service: sv.whole.service, dependency: e.Client, role: consuming, address: e.Client.Name, points: e.Points}
 		if slices.ContainsFunc(sv.operations, (*subject).onlyStandsForConsumer) {
 			s.peerFilter = traffic.OfClasses(derived.ClassMessage, derived.ClassDelivery)
 		}

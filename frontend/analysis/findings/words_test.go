@@ -153,7 +153,7 @@ func TestPartMustExplainItsFinding(t *testing.T) {
 		}
 		return steps
 	}
-	pod := &subject{identity: identity{part: parts.Part{Key: "k8s.pod.name", Value: "a"}}}
+	pod := &subject{part: parts.Part{Key: "k8s.pod.name", Value: "a"}}
 	operation := &subject{}
 	for name, c := range map[string]struct {
 		whole []tally.Calls

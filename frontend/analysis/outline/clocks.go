@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -61,15 +62,16 @@ func numberClocks(t *trace.Trace, all []*Node) (byResource map[int32]int, count 
 		if known {
 			continue
 		}
-		process := n.Service
+		var process strings.Builder
+		process.WriteString(n.Service)
 		for _, key := range places {
-			process += "\x00" + trace.ResourceText(t.Resources[n.Resource].Raw, key)
+			process.WriteString("\x00" + trace.ResourceText(t.Resources[n.Resource].Raw, key))
 		}
-		_, known = byProcess[process]
+		_, known = byProcess[process.String()]
 		if !known {
-			byProcess[process] = len(byProcess)
+			byProcess[process.String()] = len(byProcess)
 		}
-		byResource[n.Resource] = byProcess[process]
+		byResource[n.Resource] = byProcess[process.String()]
 	}
 	return byResource, len(byProcess)
 }

@@ -95,7 +95,7 @@ func (r *rollout) add(side int, minute rollups.Minute, c call, weight float64) {
 	at := slices.IndexFunc(r.series[side], func(s rollups.Series) bool { return s.Operation == c.operation })
 	if at < 0 {
 		at = len(r.series[side])
-		r.series[side] = append(r.series[side], rollups.Series{Key: rollups.Key{Operation: c.operation}})
+		r.series[side] = append(r.series[side], rollups.Series{Operation: c.operation})
 	}
 	s := &r.series[side][at]
 	if len(s.Points) == 0 || s.Points[len(s.Points)-1].Minute != minute {

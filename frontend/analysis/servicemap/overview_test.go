@@ -29,7 +29,7 @@ func TestHarmHeadsTheList(t *testing.T) {
 		"far faster":     {{300, 0, 30 * time.Second}, {300, 0, 400 * time.Microsecond}},
 		"recovered":      {{200, 100, 50 * ms}, {200, 0, 50 * ms}},
 	} {
-		s := rollups.Series{Key: rollups.Key{Service: name, Kind: 2, Role: derived.RoleRequest}}
+		s := rollups.Series{Service: name, Kind: 2, Role: derived.RoleRequest}
 		for i, p := range periods {
 			point := rollups.Point{Minute: rollups.Minute(1000 + i), Calls: float64(p.calls), Errors: float64(p.errors)}
 			for range p.calls {

@@ -24,7 +24,7 @@ func calls(from, to rollups.Node, n, errors uint64, took func() time.Duration) r
 		p.Durations.Observe(int64(d))
 		p.ClientDurations.Observe(int64(d + time.Millisecond))
 	}
-	return rollups.Series{Key: rollups.Key{Client: from, Server: to}, Points: []rollups.Point{p}}
+	return rollups.Series{Client: from, Server: to, Points: []rollups.Point{p}}
 }
 
 func always(ms time.Duration) func() time.Duration {
@@ -43,7 +43,7 @@ func mapOf(now, before []rollups.Series) *Map {
 			e.Points[0].Minute, r.First = r.Before.From, r.Before.From
 		}
 		if r.Edges = append(r.Edges, e); e.Server.Kind == rollups.Service {
-			r.Services = append(r.Services, rollups.Series{Key: rollups.Key{Service: e.Server.Name, Kind: 2, Status: 2, Role: derived.RoleRequest}, Points: e.Points})
+			r.Services = append(r.Services, rollups.Series{Service: e.Server.Name, Kind: 2, Status: 2, Role: derived.RoleRequest, Points: e.Points})
 		}
 	}
 	return New(r)
@@ -164,7 +164,7 @@ func TestTroubleOfSampledEdges(t *testing.T) {
 					Durations: rollups.Histogram{Counts: []rollups.BucketCount{{Bucket: bucket, Count: weight}}}})
 			}
 		}
-		return minute(rollups.Series{Key: rollups.Key{Client: service("a"), Server: service("b")}, Points: []rollups.Point{p}})
+		return minute(rollups.Series{Client: service("a"), Server: service("b"), Points: []rollups.Point{p}})
 	}
 	alarms := 0
 	for range 1000 {

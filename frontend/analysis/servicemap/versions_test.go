@@ -42,7 +42,7 @@ func TestNoMarkerInTheFirstMinutes(t *testing.T) {
 func TestVersionsAreComparedWithTheOneReplaced(t *testing.T) {
 	versions := Versions{}
 	serve := func(version string, from, to rollups.Minute, calls float64) {
-		s := rollups.Series{Key: rollups.Key{Service: "shop", Role: derived.RoleRequest, Attributes: rollups.JoinAttributes(version)}}
+		s := rollups.Series{Service: "shop", Role: derived.RoleRequest, Attributes: rollups.JoinAttributes(version)}
 		for m := from; m < to; m++ {
 			s.Points = append(s.Points, rollups.Point{Minute: m, Calls: calls})
 		}
@@ -89,7 +89,7 @@ func TestMarksOfRollouts(t *testing.T) {
 	} {
 		var series []rollups.Series
 		for _, r := range releases {
-			s := rollups.Series{Key: rollups.Key{Service: "pay", Attributes: rollups.JoinAttributes(strings.Split(r.values, ",")...)}}
+			s := rollups.Series{Service: "pay", Attributes: rollups.JoinAttributes(strings.Split(r.values, ",")...)}
 			for at := r.from; at < r.to; at++ {
 				p := rollups.Point{Minute: at}
 				p.Calls = r.calls

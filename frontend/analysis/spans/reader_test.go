@@ -36,7 +36,7 @@ func listed(ids ...byte) searchFunc {
 		}
 		a, to := &traceql.SearchAnswer{}, min(from+r.Limit, len(ids))
 		for _, id := range ids[from:to] {
-			a.Traces = append(a.Traces, traceql.TraceMatch{Summary: storage.Summary{ID: trace.ID{id}}})
+			a.Traces = append(a.Traces, traceql.TraceMatch{ID: trace.ID{id}})
 		}
 		if to < len(ids) {
 			a.Next = &traceql.Key{Nth: uint32(to)}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -16,7 +15,7 @@ func TestWholeReadsOnlyWhatHasChanged(t *testing.T) {
 	version := uint64(7)
 	matchOf := func(id trace.ID, returned int) traceql.TraceMatch {
 		return traceql.TraceMatch{
-			Summary:  storage.Summary{ID: id, Spans: sizes[id]},
+			ID: id, Spans: sizes[id],
 			Spansets: []traceql.Spanset{{Spans: make([]traceql.SpanMatch, returned)}},
 		}
 	}

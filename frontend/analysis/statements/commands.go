@@ -35,7 +35,7 @@ var firstArguments = func() map[string]argument {
 		subcommand: "ACL BITOP CLIENT CLUSTER COMMAND CONFIG FUNCTION LATENCY MEMORY MODULE OBJECT PUBSUB SCRIPT SENTINEL SLOWLOG XGROUP XINFO",
 		value:      "AUTH DBSIZE DISCARD ECHO EVAL EVAL_RO EXEC FLUSHALL FLUSHDB HELLO INFO MIGRATE MULTI PING QUIT SCAN SELECT UNWATCH WAIT XREAD XREADGROUP",
 	} {
-		for _, name := range strings.Fields(list) {
+		for name := range strings.FieldsSeq(list) {
 			m[name] = a
 		}
 	}

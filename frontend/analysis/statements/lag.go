@@ -179,8 +179,8 @@ func (f *finder) addDeliveries(d *deliveries, t *traceql.TraceMatch, named bool)
 			if d.services[service] == nil {
 				d.services[service] = &endpoint{service: service}
 			}
-			o := delivery{arrived: s.Start, named: named, received: received, call: call{trace: t.ID, span: s.ID, start: s.Start,
-				weight: s.Weight, endpoint: d.services[service], failed: s.Failed()}}
+			o := delivery{arrived: s.Start, named: named, received: received, trace: t.ID, span: s.ID, start: s.Start,
+				weight: s.Weight, endpoint: d.services[service], failed: s.Failed()}
 			if received { // a poll can begin long before the message is sent
 				o.arrived = max(s.End, s.Start)
 			}

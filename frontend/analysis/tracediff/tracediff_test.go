@@ -39,7 +39,7 @@ func wireOf(id byte, spans []span) []byte {
 		sp := testspans.Span{Trace: [16]byte{15: id}, ID: testspans.ID(uint64(i + 1)), Parent: testspans.ID(uint64(s.parent)), Name: s.name,
 			Start: time.UnixMilli(epoch + int64(s.from)), Duration: time.Duration(s.to-s.from) * time.Millisecond,
 			Resource: resources[s.service], Attributes: testspans.Attributes{}}
-		for _, word := range strings.Fields(s.more) {
+		for word := range strings.FieldsSeq(s.more) {
 			switch key, value, _ := strings.Cut(word, "="); {
 			case key == "error":
 				sp.Status, sp.Message = ptrace.StatusCodeError, value

@@ -48,11 +48,11 @@ type row struct {
 // spansOf describes spans with a parent. service may be "namespace/name".
 func spansOf(n int, service, operation string, kind int32, facts derived.Facts) row {
 	node := nodeNamed(service)
-	return row{Key: rollups.Key{Service: node.Name, Namespace: node.Namespace, Operation: operation, Kind: kind, Facts: facts}, n: n, took: time.Millisecond}
+	return row{Service: node.Name, Namespace: node.Namespace, Operation: operation, Kind: kind, Facts: facts, n: n, took: time.Millisecond}
 }
 
 func callsOf(n int, from, to string, facts derived.Facts) row {
-	return row{Key: rollups.Key{Client: nodeNamed(from), Server: nodeNamed(to), Facts: facts}, n: n, took: time.Millisecond}
+	return row{Client: nodeNamed(from), Server: nodeNamed(to), Facts: facts, n: n, took: time.Millisecond}
 }
 
 func nodeNamed(name string) rollups.Node {

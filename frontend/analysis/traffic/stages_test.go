@@ -33,14 +33,14 @@ func TestPeersOfStages(t *testing.T) {
 		"a pool of anything":         {derived.PoolWait, none, true, nodes{database("a")}, nil, none},
 		"folded peers":               {derived.PoolWait, database(rollups.OtherPeers), false, nodes{database("a")}, nil, none},
 	} {
-		stage := rollups.Series{Key: rollups.Key{Service: "web", Stage: c.stage, Server: c.named}, Points: []rollups.Point{{Calls: 1}}}
+		stage := rollups.Series{Service: "web", Stage: c.stage, Server: c.named, Points: []rollups.Point{{Calls: 1}}}
 		if c.failed {
 			stage.Points[0].Errors = 1
 		}
 		var edges []rollups.Series
 		for caller, callees := range map[string]nodes{"web": c.own, "other": c.ofOthers} {
 			for _, n := range callees {
-				edges = append(edges, rollups.Series{Key: rollups.Key{Client: rollups.Node{Name: caller}, Server: n}})
+				edges = append(edges, rollups.Series{Client: rollups.Node{Name: caller}, Server: n})
 			}
 		}
 		if got := PeersOfStages([]rollups.Series{stage}, edges)[SourceOf(&stage.Key)]; got != c.want {

@@ -174,7 +174,7 @@ func (l *Ledger) markWhole(counted map[rollups.Minute]*recounted, from, to rollu
 	for start, c := range counted {
 		spans := Number(math.Round(float64(c.spans)))
 		c.isWhole = spans >= l.Spans.sum(start, start+1).Calls
-		all[start] = &recounted{Slot: Slot{Start: start, Calls: spans}}
+		all[start] = &recounted{Start: start, Calls: spans}
 	}
 	l.Spans.enter(all, from, to, true)
 }

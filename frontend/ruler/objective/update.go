@@ -138,7 +138,7 @@ func (l *Ledger) count(ctx context.Context, q query, from, to rollups.Minute, st
 		for p := range s.Points {
 			point := &s.Points[p]
 			if counted[point.Minute] == nil {
-				counted[point.Minute] = &recounted{Slot: Slot{Start: point.Minute}}
+				counted[point.Minute] = &recounted{Start: point.Minute}
 			}
 			counted[point.Minute].spans += Number(point.Calls - point.Extrapolated)
 			if q.hasOtherRole(s) {

@@ -135,7 +135,7 @@ func foldUsers(l List) List {
 
 // fold returns one entry that covers some others.
 func fold(user string, entries []Entry) Entry {
-	out := Entry{Session: Session{User: user}, AndEarlier: true}
+	out := Entry{User: user, AndEarlier: true}
 	for _, e := range entries {
 		out.Began = max(out.Began, e.Began)
 		out.Until = max(out.Until, e.Until)

@@ -49,7 +49,7 @@ func TestVersion1(t *testing.T) {
 	}
 	refusal := &portion.Refusal{Reason: "live_bytes", Detail: "full", RetryAfter: time.Second}
 	receipt := portion.Receipt{Builds: true, Rejected: map[string]int{"malformed_span": 2}}
-	recent := &peer.Recent{Recent: storage.Recent{Replaying: true, Failed: []storage.FailedSource{{Name: "log", Reason: "damaged"}}}, Newer: 7, Owners: p.Owners, Roster: 8}
+	recent := &peer.Recent{Replaying: true, Failed: []storage.FailedSource{{Name: "log", Reason: "damaged"}}, Newer: 7, Owners: p.Owners, Roster: 8}
 	for _, c := range []struct {
 		name, message string
 		now           []byte // as this version writes it

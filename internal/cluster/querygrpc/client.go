@@ -65,8 +65,7 @@ func (c *Client) exchange(ctx context.Context, q call.Call, method string, req [
 	}
 	method += suffix
 	out, err := c.receive(stream, q, method, req)
-	var broken *streamError
-	if errors.As(err, &broken) {
+	if broken, ok := errors.AsType[*streamError](err); ok {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}

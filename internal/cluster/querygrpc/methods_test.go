@@ -56,7 +56,7 @@ func TestMethodsOfRelease(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return call.Call{Kind: call.CountMetrics, Tenant: "t", Request: &call.Count{MetricsRequest: traceql.MetricsRequest{Query: q}}}
+		return call.Call{Kind: call.CountMetrics, Tenant: "t", Request: &call.Count{Query: q}}
 	}
 	rollUp := func(r rollups.Request) call.Call { return call.Call{Kind: call.Rollups, Tenant: "t", Request: &r} }
 	half := storage.Shard{N: 1, Of: 2}

@@ -58,7 +58,7 @@ func TestRequests(t *testing.T) {
 		After: &traceql.Key{Start: 5, ID: trace.ID{1, 15: 2}, By: 3, Nth: 4}, Shard: storage.Shard{N: 1, Of: 3}, Explain: true}
 	answer := &traceql.SearchAnswer{
 		Traces: []traceql.TraceMatch{{
-			Summary: storage.Summary{ID: trace.ID{3}, Start: 1, End: 2, HasRoot: true, RootName: "\xff not UTF-8", Services: []storage.ServiceCount{{Name: "a", Spans: 1}}},
+			ID: trace.ID{3}, Start: 1, End: 2, HasRoot: true, RootName: "\xff not UTF-8", Services: []storage.ServiceCount{{Name: "a", Spans: 1}},
 			Spansets: []traceql.Spanset{{Matched: 1, Spans: []traceql.SpanMatch{{ID: trace.SpanID{9}, Attributes: []traceql.Attribute{
 				{Name: "f", Value: traceql.Value{Type: traceql.Float, F: math.Inf(1)}},
 				{Name: "l", Value: traceql.Value{Type: traceql.Array, A: []traceql.Value{{Type: traceql.Int, N: math.MinInt64}}}},

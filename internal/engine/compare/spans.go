@@ -78,7 +78,7 @@ func (c *Counter) countSpans(r *scan.Scan, b *comparedBatch, counted storage.Cou
 			count.Fields = append(count.Fields, f)
 		}
 	}
-	count.Fields = append(count.Fields, storage.ValueCounter{Field: storage.Field{Of: storage.OfStatusMessage}, ByRow: c.byRowOf(r, b, traceql.Field{Intrinsic: traceql.SpanStatusMessage})})
+	count.Fields = append(count.Fields, storage.ValueCounter{Of: storage.OfStatusMessage, ByRow: c.byRowOf(r, b, traceql.Field{Intrinsic: traceql.SpanStatusMessage})})
 	c.counters = count.Fields
 	if b.hashes != nil {
 		c.offerSpans(r, b, g)

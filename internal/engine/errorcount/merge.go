@@ -172,7 +172,7 @@ var errInvalidPart = errors.New("a querier sent an invalid part of the errors")
 func (m *merger) groupLike(g *Group) *merged {
 	if m.groups[g.ID] == nil {
 		empty := &Group{ID: g.ID, Kind: g.Kind, Where: g.Where, Points: make([]int, m.req.points()), Versions: []Share{}}
-		m.groups[g.ID] = &merged{PartGroup: PartGroup{Group: empty}, in: make([]bool, len(m.shards)), listedIn: map[shareKey]int{}}
+		m.groups[g.ID] = &merged{Group: empty, in: make([]bool, len(m.shards)), listedIn: map[shareKey]int{}}
 	}
 	return m.groups[g.ID]
 }

@@ -20,7 +20,7 @@ func TestSummaryIsCharged(t *testing.T) {
 	}
 	for n := range uint32(2000) {
 		kind := s.number(&errorkind.Class{ID: fmt.Sprint(n)})
-		s.add(summaryCell{cell: cell{kind: kind}}, &example{stack: strings.Repeat("at shop.Cart.add\n", 200)}, n, 0)
+		s.add(summaryCell{kind: kind}, &example{stack: strings.Repeat("at shop.Cart.add\n", 200)}, n, 0)
 	}
 	summary := s.Summary()
 	r, err := NewReader(&Request{Where: errorkind.AnyError()})

@@ -25,7 +25,7 @@ func (d dense) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rol
 	a := &rollups.Answer{}
 	for n := range 50 {
 		for _, status := range []int32{0, 2}[:1+r.By&rollups.ByStatus/rollups.ByStatus] {
-			s := rollups.Series{Key: rollups.Key{Service: fmt.Sprint("service-", n), Status: status}}
+			s := rollups.Series{Service: fmt.Sprint("service-", n), Status: status}
 			for point.Minute = r.From; point.Minute < r.To; point.Minute += rollups.Minute(r.Step) {
 				s.Points = append(s.Points, point)
 			}

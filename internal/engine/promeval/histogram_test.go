@@ -373,7 +373,7 @@ func (s *wide) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rol
 		point.Durations.Counts = append(point.Durations.Counts, rollups.BucketCount{Bucket: rollups.BucketOf(1e6) + b, Count: 1})
 	}
 	for n := range 20 {
-		one := rollups.Series{Key: rollups.Key{Service: fmt.Sprint(n)}}
+		one := rollups.Series{Service: fmt.Sprint(n)}
 		for point.Minute = r.From; point.Minute < r.To; point.Minute += rollups.Minute(r.Step) {
 			one.Points = append(one.Points, point)
 		}

@@ -136,8 +136,8 @@ func TestRulesReachOtherProcesses(t *testing.T) {
 			return slices.Compact(weights), err
 		}, []float64{5}},
 	} {
-		same := &otherProcess{remoteBatch: remoteBatch{Batch: here}}
-		newer := &otherProcess{remoteBatch: remoteBatch{Batch: here, old: true}, change: func(r *wire.Request) {
+		same := &otherProcess{Batch: here}
+		newer := &otherProcess{Batch: here, old: true, change: func(r *wire.Request) {
 			r.RulesID, r.Rules = "0/0", "" // its answer would be wrong
 		}}
 		for _, b := range []storage.Batch{here, same, newer} {
@@ -175,7 +175,7 @@ func TestRequestsWithoutRules(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		other := &otherProcess{remoteBatch: remoteBatch{Batch: here}}
+		other := &otherProcess{Batch: here}
 		if err := m.Observe(ctx, other, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -186,7 +186,7 @@ func TestRequestsWithoutRules(t *testing.T) {
 
 	// Release 0.6.0 counts edges by the rules of block format 4 if it gets none, so even the defaults must be sent.
 	var sent wire.Request
-	other := &otherProcess{remoteBatch: remoteBatch{Batch: here}, change: func(r *wire.Request) { sent = *r }}
+	other := &otherProcess{Batch: here, change: func(r *wire.Request) { sent = *r }}
 	done, err := CountEdges(ctx, other, nil, rollups.NewTable(rollups.Finest))
 	if !done || err != nil || sent.What != "with rules: edges 2" || sent.RulesID == "" {
 		t.Errorf("edges were sent as %+v: %t, %v", sent, done, err)

@@ -32,8 +32,7 @@ func Evaluate(ctx context.Context, batches []storage.Batch, request []byte) ([]b
 		return nil, fmt.Errorf("invalid pushdown request: it asks for %d spans", req.Most)
 	}
 	r, err := answer(ctx, &req, batches)
-	var refused *traceql.RequestError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*traceql.RequestError](err); ok {
 		r = &wire.Response{Refused: refused}
 	} else if err != nil {
 		return nil, err

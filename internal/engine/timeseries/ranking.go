@@ -64,7 +64,7 @@ func (r *ranking) add(c *Candidate) {
 			r.pop(p)
 		}
 		if own == nil {
-			own = &ranked{Kept: Kept{Labels: cloneLabels(c.Labels()), Exemplars: c.Exemplars(), Group: c.Group}}
+			own = &ranked{Labels: cloneLabels(c.Labels()), Exemplars: c.Exemplars(), Group: c.Group}
 			r.bytes += own.Bytes()
 		}
 		r.push(p, place{v, own})

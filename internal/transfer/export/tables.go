@@ -75,7 +75,7 @@ type scope struct{ name, version, attributes []byte }
 const maxCached = 4 << 20
 
 func newTables(dir string, bufferBytes int) *tables {
-	return &tables{partitions: partitions{dir: dir, limit: bufferBytes, buffers: map[partition]*rowGroup{}},
+	return &tables{dir: dir, limit: bufferBytes, buffers: map[partition]*rowGroup{},
 		resources: map[string]resource{}, scopes: map[string]scope{}, hasRows: map[*table]bool{}}
 }
 

@@ -3,6 +3,7 @@ package importer
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -39,18 +40,19 @@ func (o *Outcome) Err() error {
 	if o.stored || o.leftOut == [Reasons]bool{} || o.leftOut == [Reasons]bool{OutsideRange: true} {
 		return nil
 	}
-	text := "every span was left out"
+	var text strings.Builder
+	text.WriteString("every span was left out")
 	for why := range Reasons {
 		if !o.leftOut[why] {
 			continue
 		}
-		text += "\n" + why.String()
+		text.WriteString("\n" + why.String())
 		if remedies[why] != "" {
-			text += ": " + remedies[why]
+			text.WriteString(": " + remedies[why])
 		}
 		if why == PastRetention && o.age > 0 {
-			text += fmt.Sprintf(". --set compactor.retention=%dd keeps the oldest for another week", o.age/(24*time.Hour)+8)
+			text.WriteString(fmt.Sprintf(". --set compactor.retention=%dd keeps the oldest for another week", o.age/(24*time.Hour)+8))
 		}
 	}
-	return errors.New(text)
+	return errors.New(text.String())
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/storage"
@@ -82,14 +83,14 @@ var scopes = map[string]storage.FieldOf{"span": storage.OfSpan, "resource": stor
 
 // Redact returns an expression for a JSON object of attributes without those that its row must not show.
 func (m marks) Redact(scope, object string) string {
-	patch := ""
+	var patch strings.Builder
 	for i, a := range m.Attributes {
 		if a.In(scopes[scope]) {
-			patch += ", CASE WHEN marked_" + strconv.Itoa(i+1) + " THEN " + literal(jsonKey(a.Key)+"null") + " END"
+			patch.WriteString(", CASE WHEN marked_" + strconv.Itoa(i+1) + " THEN " + literal(jsonKey(a.Key)+"null") + " END")
 		}
 	}
-	if patch == "" {
+	if patch.String() == "" {
 		return object
 	}
-	return "json_merge_patch(" + object + ", '{' || concat_ws(','" + patch + ") || '}')"
+	return "json_merge_patch(" + object + ", '{' || concat_ws(','" + patch.String() + ") || '}')"
 }

@@ -13,7 +13,7 @@ func TestLogoutsAreCopiedAndMerged(t *testing.T) {
 	w := newWorld(t)
 	loggedOut := func(user string) side {
 		s := w.newSide()
-		at.Must(logouts.InStore(s.Store, nil)(t.Context(), logouts.List{{Session: logouts.Session{User: user, Began: 1}, Until: math.MaxInt64}}))
+		at.Must(logouts.InStore(s.Store, nil)(t.Context(), logouts.List{{User: user, Began: 1, Until: math.MaxInt64}}))
 		return s
 	}
 	dst := loggedOut("ann").copy()

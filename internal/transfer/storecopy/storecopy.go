@@ -80,7 +80,7 @@ type job struct {
 // that has left data out returns no error, but Result.Omitted.
 func Copy(ctx context.Context, src, dst backend.Store, o Options) (*Result, error) {
 	o.Progress, o.Logger = cmp.Or(o.Progress, new(Progress)), cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	j := &job{Options: o, mover: mover{src: src, dst: dst, concurrency: o.Concurrency, progress: o.Progress}}
+	j := &job{Options: o, src: src, dst: dst, concurrency: o.Concurrency, progress: o.Progress}
 	id, merge, err := j.plan(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)

@@ -205,14 +205,14 @@ func eval(e traceql.FieldExpr, s *span) traceql.Value {
 }
 
 func joinTexts(values []traceql.Value) traceql.Value {
-	var all string
+	var all strings.Builder
 	for _, v := range values {
 		if !isNumber(v) && v.Type != traceql.String && v.Type != traceql.Bool {
 			return traceql.Value{}
 		}
-		all += v.Text()
+		all.WriteString(v.Text())
 	}
-	return text(all)
+	return text(all.String())
 }
 
 func isNil(e traceql.FieldExpr) bool {

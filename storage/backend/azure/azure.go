@@ -62,13 +62,12 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*bucket.Store, 
 	if err != nil {
 		return nil, err
 	}
-	opts := &service.ClientOptions{ClientOptions: azcore.ClientOptions{
+	opts := &service.ClientOptions{
 		Transport: &http.Client{Transport: client.Observe(client.Transport, bucket.Protocol{Operation: operation, Inspect: inspect})},
 		Retry:     policy.RetryOptions{MaxRetries: -1}, // a conditional write must not be sent twice
 		Telemetry: policy.TelemetryOptions{ApplicationID: "clew"},
 
-		PerCallPolicies: []policy.Policy{PinVersion},
-	}}
+		PerCallPolicies: []policy.Policy{PinVersion}}
 	d := &driver{cfg: cfg, endpoint: a.endpoint}
 	switch {
 	case a.signature != "":

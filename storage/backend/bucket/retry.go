@@ -35,8 +35,7 @@ func (c *Client) Try(ctx context.Context, do func() error) error {
 			return err
 		}
 		pause := rand.N(backoff.Next())
-		var held *retryafter.HeldError
-		if errors.As(err, &held) { // the request's own timeout was too short to wait in AfterHold
+		if held, ok := errors.AsType[*retryafter.HeldError](err); ok { // the request's own timeout was too short to wait in AfterHold
 			pause += held.Left
 		}
 		c.Metrics.Retries.Inc()

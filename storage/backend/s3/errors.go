@@ -53,8 +53,7 @@ func kindOf(err error) *bucket.Kind {
 	if errors.As(err, new(stopped)) { // regardless of the wrapped error
 		return bucket.Cancelled
 	}
-	var s3 minio.ErrorResponse
-	if errors.As(err, &s3) {
+	if s3, ok := errors.AsType[minio.ErrorResponse](err); ok {
 		if k := byCode[s3.Code]; k != nil {
 			return k
 		}

@@ -41,8 +41,7 @@ func (s *Store) list(ctx context.Context, prefix string, recursive bool, fn func
 		last = opts.StartAfter // the listing made progress, so reset the attempt count
 		err = s.try(ctx, once)
 	}
-	var stop stopped
-	if errors.As(err, &stop) {
+	if stop, ok := errors.AsType[stopped](err); ok {
 		return stop.error
 	}
 	if err != nil {

@@ -47,7 +47,7 @@ func Open(ctx context.Context, c *Config, dataDir string, reg prometheus.Registe
 	if err != nil {
 		return nil, err
 	}
-	s := &Stores{dir: dir, log: log, binding: &binding{check: check{c: c, dataDir: dataDir}, cluster: c.ClusterID, log: log}}
+	s := &Stores{dir: dir, log: log, binding: &binding{c: c, dataDir: dataDir, cluster: c.ClusterID, log: log}}
 	if s.binding.previous, err = previousStore(ctx, dataDir, c.Shared()); err == nil && c.Shared() {
 		err = s.openBucket(ctx, c, reg)
 	} else if err == nil {

@@ -55,7 +55,7 @@ func previousStore(ctx context.Context, dataDir string, toBucket bool) (record, 
 
 // record describes the local store as the previous one.
 func (f folderState) record() record {
-	r := record{Store: unrecorded, location: location{Backend: kinds[0].name}, Used: f.hasData}
+	r := record{Store: unrecorded, Backend: kinds[0].name, Used: f.hasData}
 	if f.id != nil {
 		r.Cluster, r.Store = f.id.Cluster, f.id.StoreID()
 	}
@@ -81,13 +81,13 @@ func inferStore(ctx context.Context, dataDir string, toBucket bool) (record, err
 	usedBucket := stage.id != nil && exists(filepath.Join(dataDir, walFolder)) && (!hasFolder || ranOnBucketLast(dataDir))
 	switch {
 	case usedBucket && (!toBucket || !folder.hasData):
-		return record{Cluster: stage.id.Cluster, Store: unrecorded, location: location{Backend: kinds[1].name}, Used: true}, nil
+		return record{Cluster: stage.id.Cluster, Store: unrecorded, Backend: kinds[1].name, Used: true}, nil
 	case folder.hasData || hasFolder && (!toBucket || stage.id == nil):
 		return folder.record(), nil
 	case stage.id != nil && toBucket:
 		return record{Cluster: stage.id.Cluster}, nil
 	case !toBucket && lacksItsFolder(dataDir):
-		return record{Store: unrecorded, location: location{Backend: kinds[0].name}, Used: true}, nil
+		return record{Store: unrecorded, Backend: kinds[0].name, Used: true}, nil
 	}
 	return record{}, nil
 }

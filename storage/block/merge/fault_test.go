@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"regexp"
 	"sync/atomic"
@@ -51,9 +52,7 @@ func TestMergeDamage(t *testing.T) {
 		n := rng.IntN(len(c.inputs))
 		b := c.inputs[n]
 		objects := blocktest.Memory{}
-		for name, data := range c.objects[n] {
-			objects[name] = data
-		}
+		maps.Copy(objects, c.objects[n])
 		name := []string{object.Data, object.Data, object.Index, object.Bloom(0)}[k%4]
 		objects[name] = bytes.Clone(objects[name])
 		objects[name][rng.IntN(len(objects[name]))] ^= 1 << rng.IntN(8)

@@ -183,8 +183,8 @@ func TestRedactedBlockNeverHadTheAttribute(t *testing.T) {
 // TestRetryEqualsRewrittenSpanByBytes checks that the cheap comparison of spans suffices for a retry that
 // arrives after the rewrite.
 func TestRetryEqualsRewrittenSpanByBytes(t *testing.T) {
-	rules := redaction.List{{Attribute: redaction.Attribute{Key: "password"}, Traces: redaction.IDs(trace.ID{2})},
-		{Attribute: redaction.Attribute{Key: "pin"}, StartedBefore: math.MaxUint64}}
+	rules := redaction.List{{Key: "password", Traces: redaction.IDs(trace.ID{2})},
+		{Key: "pin", StartedBefore: math.MaxUint64}}
 	retry := plantedBlock(t, 10, write.DefaultPromotion())
 	rewritten := mergeBlocks(t, []*read.Block{retry}, Options{Redactions: rules}).open(t, 0, nil)
 	identities := func(b *read.Block, rules redaction.List) [][32]byte {

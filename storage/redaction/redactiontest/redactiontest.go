@@ -29,7 +29,7 @@ type Rules []Rule
 func RandomRule(rng *rand.Rand, keys []string, traces []trace.ID, times []uint64) Rule {
 	scopes := []storage.FieldOf{redaction.AnyScope, redaction.AnyScope, redaction.AnyScope, storage.OfSpan, storage.OfSpan,
 		storage.OfResource, storage.OfScope, storage.OfEvent, storage.OfLink}
-	r := Rule{Attribute: redaction.Attribute{Scope: scopes[rng.IntN(len(scopes))], Key: keys[rng.IntN(len(keys))]}}
+	r := Rule{Scope: scopes[rng.IntN(len(scopes))], Key: keys[rng.IntN(len(keys))]}
 	how := rng.IntN(5)
 	if how >= 2 {
 		r.StartedBefore = times[rng.IntN(len(times))]

@@ -97,7 +97,7 @@ func parts(s string) (out []Part, err error) {
 // so it rejects patterns in which a value could choose where the link leads.
 func place(address []Part) error {
 	const mark = "\x00" // stands for a placeholder
-	var host string
+	var host strings.Builder
 	where := "host"
 	for i := range address {
 		text := address[i].Text
@@ -111,7 +111,7 @@ func place(address []Part) error {
 		}
 		if where == "host" {
 			end := strings.IndexAny(text+"/", "/?#")
-			if host += text[:end]; end < len(text) {
+			if host.WriteString(text[:end]); end < len(text) {
 				where = "path"
 			}
 		}
@@ -119,14 +119,14 @@ func place(address []Part) error {
 			where = "query"
 		}
 	}
-	u, err := url.Parse("http://" + strings.ReplaceAll(host, mark, "x"))
+	u, err := url.Parse("http://" + strings.ReplaceAll(host.String(), mark, "x"))
 	switch {
-	case strings.Contains(host, "@"):
+	case strings.Contains(host.String(), "@"):
 		return errors.New("take the user and password out of the address: every user would see them")
 	case err != nil || u.Hostname() == "":
 		return errors.New("the address has no valid host: want one such as logs.example.com")
 	}
-	if i := strings.LastIndex(host, mark); i >= 0 && strings.Count(strings.TrimRight(strings.Split(host[i:], ":")[0], "."), ".") < 2 {
+	if i := strings.LastIndex(host.String(), mark); i >= 0 && strings.Count(strings.TrimRight(strings.Split(host.String()[i:], ":")[0], "."), ".") < 2 {
 		return errors.New("span data could choose the host: its last two parts must be fixed, as in #{cluster}.example.com")
 	}
 	return nil

@@ -64,8 +64,7 @@ func (s *Server) Send(ctx context.Context, method, path, accept string, body []b
 
 func noAnswer(base *url.URL, err error) error {
 	advice := "check --url, and that Clew is running"
-	var failed *url.Error
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*url.Error](err); ok {
 		err = failed.Err // without the parameters, which are long and may name a secret
 	}
 	switch {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -110,9 +111,7 @@ func (s *Source) send(ctx context.Context, path string, query url.Values) (respo
 	if err != nil {
 		return response{}, nil, err
 	}
-	for key, values := range s.o.Header {
-		req.Header[key] = values
-	}
+	maps.Copy(req.Header, s.o.Header)
 	resp, err := s.o.Client.Do(req)
 	if err != nil {
 		return response{}, nil, err
