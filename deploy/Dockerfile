@@ -1,7 +1,7 @@
 # syntax=docker/dockerfile:1
 # Builds the same image as `make image`, with a container engine. From the repository root:
 #   docker build -f deploy/Dockerfile -t clew .
-FROM --platform=$BUILDPLATFORM golang:1.26 AS build
+FROM --platform=$BUILDPLATFORM golang:1.27 AS build
 ARG TARGETOS=linux
 ARG TARGETARCH=amd64
 ARG VERSION=

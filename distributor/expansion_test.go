@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"uuid"
 
 	"github.com/apache/thrift/lib/go/thrift"
-	"github.com/google/uuid"
 	"github.com/jaegertracing/jaeger-idl/thrift-gen/jaeger"
 	"github.com/jaegertracing/jaeger-idl/thrift-gen/zipkincore"
 	"github.com/prometheus/client_golang/prometheus/testutil"

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"

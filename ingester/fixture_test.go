@@ -9,8 +9,8 @@ import (
 	"path"
 	"path/filepath"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/klauspost/compress/s2"
 
 	"github.com/clewtrace/clew/ingester"

@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"path"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/internal/cluster/portion"
@@ -24,10 +23,10 @@ func StoredName(disk vfs.FS, dir string) (string, error) {
 	return h.Name, err
 }
 
-// StoredIncarnation returns the incarnation of the ingester whose data is in dir, or uuid.Nil if there is none.
+// StoredIncarnation returns the incarnation of the ingester whose data is in dir, or uuid.Nil() if there is none.
 func StoredIncarnation(disk vfs.FS, dir string) (uuid.UUID, error) {
 	renewed, err := readIncarnation(disk, dir)
-	if err != nil || renewed.Incarnation != uuid.Nil {
+	if err != nil || renewed.Incarnation != uuid.Nil() {
 		return renewed.Incarnation, err
 	}
 	h, err := wal.ReadHeader(disk, path.Join(dir, logFolder))
@@ -49,7 +48,7 @@ func (i *Ingester) loadIdentity(log *wal.Log, r *roster.Roster) (err error) {
 	if i.renewed, err = readIncarnation(i.disk, i.dir); err != nil {
 		return err
 	}
-	if i.renewed.Incarnation != uuid.Nil {
+	if i.renewed.Incarnation != uuid.Nil() {
 		i.self.Incarnation = i.renewed.Incarnation
 	}
 	if r == nil {

@@ -8,8 +8,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/ingester/live"
 	"github.com/clewtrace/clew/ingester/wal"

@@ -5,8 +5,7 @@ import (
 	"io"
 	"reflect"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/internal/vfs"

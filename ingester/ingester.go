@@ -8,8 +8,8 @@ import (
 	"path"
 	"sync"
 	"sync/atomic"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/ingester/flushed"

@@ -13,8 +13,8 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/internal/cluster/peer"

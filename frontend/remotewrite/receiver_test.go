@@ -163,7 +163,7 @@ func (r *receiver) decode(body []byte, version remote.WriteMessageType) (all []s
 }
 
 // Store writes all of a request of version 1 or nothing, and of version 2 what it can, as Prometheus does.
-func (r *receiver) Store(req *http.Request, version remote.WriteMessageType) (*remote.WriteResponse, error) {
+func (r *receiver) Store(req *http.Request, version remote.WriteMessageType, _ remote.WriteMode) (*remote.WriteResponse, error) {
 	body, _ := io.ReadAll(req.Body)
 	all, err := r.decode(body, version)
 	if want := map[bool]string{true: "0.1.0", false: "2.0.0"}[version == remote.WriteV1MessageType]; err != nil || req.Header.Get(versionHeader) != want || req.UserAgent() == "" || len(all) > maxSamples {

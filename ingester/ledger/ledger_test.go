@@ -8,8 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/internal/cluster/portion"

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/klauspost/compress/s2"
 
 	"github.com/clewtrace/clew/ingester/wal"

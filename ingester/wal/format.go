@@ -7,8 +7,7 @@ import (
 	"hash/crc32"
 	"strconv"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/storage/versions"
 )

@@ -8,8 +8,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/versions"

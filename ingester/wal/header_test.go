@@ -4,8 +4,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/internal/vfs"
 )

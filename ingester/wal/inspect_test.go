@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/internal/vfs"
 )

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.uber.org/goleak"
 
 	"github.com/clewtrace/clew/internal/vfs"

@@ -1,6 +1,6 @@
 module github.com/clewtrace/clew/integration/instrumented
 
-go 1.26.7
+go 1.27.0
 
 require (
 	github.com/exaring/otelpgx v0.13.0

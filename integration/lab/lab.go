@@ -5,8 +5,8 @@ package lab
 import (
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/klauspost/compress/s2"
 
 	"github.com/clewtrace/clew/ingester"

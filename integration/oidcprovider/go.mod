@@ -1,6 +1,6 @@
 module github.com/clewtrace/clew/integration/oidcprovider
 
-go 1.26.0
+go 1.27.0
 
 require github.com/zitadel/oidc/v3 v3.51.17
 

@@ -1,6 +1,6 @@
 module github.com/clewtrace/clew/integration/otelcol
 
-go 1.26.7
+go 1.27.0
 
 require (
 	github.com/open-telemetry/opentelemetry-collector-contrib/extension/bearertokenauthextension v0.165.0

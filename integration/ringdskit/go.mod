@@ -1,6 +1,6 @@
 module github.com/clewtrace/clew/integration/ringdskit
 
-go 1.26.7
+go 1.27.0
 
 replace github.com/clewtrace/clew => ../..
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/klauspost/compress/s2"
 	"github.com/oklog/ulid/v2"
 	"go.opentelemetry.io/collector/pdata/pcommon"

@@ -3,8 +3,7 @@ package manifest
 import (
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // versionTime records that a version was written after a given time. The time is in Unix nanoseconds, by

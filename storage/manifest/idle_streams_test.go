@@ -3,8 +3,7 @@ package manifest
 import (
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/storage/block"
 )

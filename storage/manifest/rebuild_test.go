@@ -5,8 +5,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/internal/vfs"

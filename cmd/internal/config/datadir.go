@@ -5,8 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/internal/vfs"

@@ -2,7 +2,7 @@
 // the kinds that the chart has. All of it takes a minute to compile.
 module k8s.io/client-go
 
-go 1.26.0
+go 1.27.0
 
 require (
 	k8s.io/api v0.37.0

@@ -6,8 +6,7 @@ import (
 	"math"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/internal/cluster/peer"
 	"github.com/clewtrace/clew/internal/cluster/peergrpc/peerpb"

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/google/uuid"
-
 	"github.com/clewtrace/clew/internal/cluster/peer"
 	"github.com/clewtrace/clew/internal/cluster/portion"
 	"github.com/clewtrace/clew/internal/cluster/ring"
@@ -64,7 +62,7 @@ func (d *Directory) refresh() {
 	addresses := map[portion.Identity]string{}
 	for _, m := range v.Members() {
 		id := portion.Identity{Name: m.Name}
-		id.Incarnation, _ = uuid.FromBytes(m.Incarnation) // zero if the member has no incarnation
+		id.Incarnation, _ = toUUID("incarnation", m.Incarnation) // zero if the member has no incarnation
 		d.members = append(d.members, peer.Member{Identity: id, Zone: m.Zone, Alive: m.Alive, Active: m.State == ring.Active, Leaving: m.State == ring.Leaving})
 		addresses[id] = m.Address
 		if c := d.clients[id]; c != nil && m.Alive && gone[m.Name] {

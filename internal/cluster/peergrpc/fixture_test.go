@@ -6,8 +6,8 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 

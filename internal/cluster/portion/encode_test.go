@@ -3,8 +3,7 @@ package portion
 import (
 	"reflect"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 func TestRoundTrip(t *testing.T) {

@@ -9,8 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // busyOnce answers its first request with 503 and a Retry-After.
@@ -60,7 +59,7 @@ func TestRetryAfterIsBounded(t *testing.T) {
 		{"soon", 0, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			server, began, url := &busyOnce{retryAfter: c.retryAfter}, time.Now(), "http://127.0.0.1/"+uuid.NewString()
+			server, began, url := &busyOnce{retryAfter: c.retryAfter}, time.Now(), "http://127.0.0.1/"+uuid.New().String()
 			client := &http.Client{Transport: Holding{server}, Timeout: c.timeout}
 			err := newTestClient(t, DefaultConfig()).Try(t.Context(), func() error { return get(client, url) })
 			if took := time.Since(began); err != nil || server.requests != 2 || took < c.want || took > c.want+time.Second {
@@ -72,7 +71,7 @@ func TestRetryAfterIsBounded(t *testing.T) {
 
 func TestHoldIsForOneRequestOfAllClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server, began, url := &busyOnce{retryAfter: "20"}, time.Now(), "http://127.0.0.1/"+uuid.NewString()
+		server, began, url := &busyOnce{retryAfter: "20"}, time.Now(), "http://127.0.0.1/"+uuid.New().String()
 		_ = get(&http.Client{Transport: Holding{server}}, url)
 		other := &http.Client{Transport: Holding{server}}
 		if err := get(other, url+"/other"); err != nil || time.Since(began) != 0 {

@@ -8,8 +8,7 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/storage/backend"
 )
@@ -41,7 +40,7 @@ func (c *Client) Probe(ctx context.Context, s backend.Store) error {
 }
 
 func (c *Client) probe(ctx context.Context, s backend.Store) error {
-	key := backend.ProbePrefix + uuid.NewString()
+	key := backend.ProbePrefix + uuid.New().String()
 	tag, err := c.race(ctx, s, key, "")
 	if err == nil {
 		tag, err = c.race(ctx, s, key, tag)
@@ -79,7 +78,7 @@ func (c *Client) SweepProbes(ctx context.Context, s backend.Store, minAge time.D
 	}
 	err = s.List(ctx, backend.ProbePrefix, func(o backend.Object) error {
 		id := strings.TrimPrefix(o.Key, backend.ProbePrefix)
-		if uuid.Validate(id) != nil {
+		if _, err := uuid.Parse(id); err != nil {
 			return nil // such as the objects of a tenant whose name starts the same way
 		}
 		now := time.Now()
@@ -123,7 +122,7 @@ func (c *Client) raceOnce(ctx context.Context, s backend.Store, key string, old 
 	var errs [2]error
 	var wg sync.WaitGroup
 	for w := range data {
-		data[w] = uuid.NewString()
+		data[w] = uuid.New().String()
 		wg.Go(func() {
 			errs[w] = c.Try(ctx, func() (err error) {
 				tags[w], err = s.Swap(ctx, key, []byte(data[w]), old)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/minio/minio-go/v7"
 
 	"github.com/clewtrace/clew/storage/backend"
@@ -49,7 +49,7 @@ func (s *Store) Create(ctx context.Context, key string) (backend.Writer, error) 
 	if err != nil {
 		return nil, s.failed("create", key, err)
 	}
-	u := &upload{s: s, key: key, name: name, mark: uuid.NewString()}
+	u := &upload{s: s, key: key, name: name, mark: uuid.New().String()}
 	u.ctx, u.cancel = context.WithCancel(bucket.WithTenant(ctx, key))
 	return u, nil
 }

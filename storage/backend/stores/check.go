@@ -6,8 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/storage/backend"
 )
@@ -69,13 +68,13 @@ func (k *check) run(ctx context.Context, s backend.Store, cluster string) (v ver
 		return v, k.refusal(k.reason(v.found))
 	}
 	if v.found == nil {
-		v.cluster = cmp.Or(cluster, k.previous.Cluster, uuid.NewString())
+		v.cluster = cmp.Or(cluster, k.previous.Cluster, uuid.New().String())
 		return v, k.sameCluster(v.cluster)
 	}
 	if copied || s.Local() {
 		cluster = cmp.Or(cluster, v.found.Cluster)
 	}
-	v.cluster = cmp.Or(cluster, k.previous.Cluster, uuid.NewString())
+	v.cluster = cmp.Or(cluster, k.previous.Cluster, uuid.New().String())
 	if err := v.found.Allows(s, v.cluster); err != nil {
 		return v, err
 	}
@@ -194,6 +193,6 @@ func (k *check) withoutAnswer(cause error) (cluster string, err error) {
 	if k.mustFindData() && (!p.isBucket() || p.Bucket != "" && !p.sameName(k.c.location())) {
 		return "", fmt.Errorf("%w. If you have copied the data already, start again when the bucket answers: %w", k.refusal("which cannot be reached to check whether it has a copy"), cause)
 	}
-	cluster = cmp.Or(k.c.ClusterID, p.Cluster, uuid.NewString())
+	cluster = cmp.Or(k.c.ClusterID, p.Cluster, uuid.New().String())
 	return cluster, k.sameCluster(cluster)
 }

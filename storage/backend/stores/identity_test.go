@@ -9,8 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/storagetest/nometadata"
@@ -40,7 +39,7 @@ func managedIdentity(t *testing.T, c *Config, h http.HandlerFunc) {
 	t.Setenv("IDENTITY_ENDPOINT", server.URL+"/token")
 	t.Setenv("GCE_METADATA_HOST", server.Listener.Addr().String())
 	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", server.URL+"/token")
-	c.Azure.AccountKey, c.Azure.ClientID = "", uuid.NewString() // the SDK caches tokens by this ID, for the whole process
+	c.Azure.AccountKey, c.Azure.ClientID = "", uuid.New().String() // the SDK caches tokens by this ID, for the whole process
 	c.GCS.Anonymous = false
 	c.S3.AccessKeyID, c.S3.SecretAccessKey = "", ""
 }

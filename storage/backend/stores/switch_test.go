@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/backend"
@@ -486,7 +486,7 @@ func TestProbeObjectsAreDeleted(t *testing.T) {
 	must(t, err)
 	defer client.Close()
 	ofTenant := backend.ProbePrefix + "team/overrides.json"
-	for _, key := range []string{backend.ProbePrefix + uuid.NewString(), ofTenant} {
+	for _, key := range []string{backend.ProbePrefix + uuid.New().String(), ofTenant} {
 		must(t, client.Put(t.Context(), key, []byte("x")))
 	}
 	if deleted, young, err := client.SweepProbes(t.Context(), time.Hour); deleted != 0 || young != 1 || err != nil {

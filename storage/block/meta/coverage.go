@@ -8,8 +8,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // Interval is the inclusive range of numbers from From to To. Its JSON form is [From,To].

@@ -7,8 +7,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // TestIntervals compares sets with maps of numbers. The numbers lie at both

@@ -5,8 +5,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/block"

@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/internal/transfer/importer"
@@ -86,7 +86,10 @@ func Tenants(ctx context.Context, store backend.Store) (names []string, err erro
 	return names, nil
 }
 
-func isBlockID(name string) bool { return uuid.Validate(name) == nil }
+func isBlockID(name string) bool {
+	_, err := uuid.Parse(name)
+	return err == nil
+}
 
 // block is one folder of a tenant.
 type block struct {

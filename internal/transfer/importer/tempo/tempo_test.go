@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	pq "github.com/parquet-go/parquet-go"
 
 	"github.com/clewtrace/clew/internal/transfer/importer"
@@ -35,7 +35,7 @@ func storeWith(t *testing.T, objects map[string]string) backend.Store {
 }
 
 func addBlock(store backend.Store, tenant string, objects map[string]string) {
-	folder := tenant + "/" + uuid.NewString() + "/"
+	folder := tenant + "/" + uuid.New().String() + "/"
 	for name, content := range objects {
 		it.Must(0, store.Put(context.Background(), folder+name, []byte(content)))
 	}
