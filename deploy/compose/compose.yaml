@@ -30,7 +30,7 @@ services:
     restart: unless-stopped
 
   s3:
-    image: ghcr.io/versity/versitygw:v1.8.0
+    image: ghcr.io/versity/versitygw:v1.12.0
     entrypoint: [/bin/sh, -c]
     command: [mkdir -p /data/clew && exec versitygw --port :7070 posix /data] # each directory is a bucket
     environment:
@@ -41,7 +41,7 @@ services:
     restart: unless-stopped
 
   collector:
-    image: otel/opentelemetry-collector:0.165.0
+    image: otel/opentelemetry-collector:0.167.0
     command: [--config=/etc/otelcol/config.yaml]
     volumes:
       - ./collector.yaml:/etc/otelcol/config.yaml:ro

@@ -208,10 +208,10 @@ func TestLacksOfRelease040(t *testing.T) {
 		"services were screened in steps of 10 minutes by all their calls together, which can hide a change in a rare operation":                   findings.LackCoarse,
 		"the time from 2026-03-04 10:00 UTC to 2026-03-04 12:00 UTC was not examined":                                                              findings.LackNotExamined,
 		"so much is wrong that only the 500 clearest changes were looked at":                                                                       findings.LackIncidentLimit,
-		"3 smaller changes were not measured":                                                                                                      findings.LackNotExamined,
-		"there are more than these 20 findings":                                                                                                    findings.LackMoreFindings,
-		"causes or examples are missing":                                                                                                           findings.LackDetails,
-		"words that 0.4.0 has only copied":                                                                                                         findings.LackOther,
+		"3 smaller changes were not measured":   findings.LackNotExamined,
+		"there are more than these 20 findings": findings.LackMoreFindings,
+		"causes or examples are missing":        findings.LackDetails,
+		"words that 0.4.0 has only copied":      findings.LackOther,
 	} {
 		var s state
 		err := json.Unmarshal(fmt.Appendf(nil, `{"until":2000,"lacks":[{"text":%q,"from":1000,"until":2000}]}`, text), &s.Examined)

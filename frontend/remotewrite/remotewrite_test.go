@@ -221,12 +221,12 @@ func TestMistakesInTheFile(t *testing.T) {
 	const ok = "name: a, endpoint: 'https://h/', tenants: [t], "
 	for doc, want := range map[string]string{
 		"name: a/b": "name: want",
-		"name: a, endpoint: 'u:hidden@prometheus:9090'":               "want the whole URL",
-		"name: a, endpoint: 'http://h/', tls: {ca_file: x}":           "write https://",
-		"name: a, endpoint: 'http://h/'":                              `or ["*"] for all`,
-		"name: a, endpoint: 'http://h/', tenants: [a|b]":              "not permitted",
-		"name: a, url: 'http://h/'":                                   "unknown key targets[0].url",
-		ok + "}, {name: A, endpoint: 'http://h/', tenants: [t]":       "is listed twice",
+		"name: a, endpoint: 'u:hidden@prometheus:9090'":         "want the whole URL",
+		"name: a, endpoint: 'http://h/', tls: {ca_file: x}":     "write https://",
+		"name: a, endpoint: 'http://h/'":                        `or ["*"] for all`,
+		"name: a, endpoint: 'http://h/', tenants: [a|b]":        "not permitted",
+		"name: a, url: 'http://h/'":                             "unknown key targets[0].url",
+		ok + "}, {name: A, endpoint: 'http://h/', tenants: [t]": "is listed twice",
 		ok + "version: 3":                                             "want 2 or 1",
 		ok + "max_series: 250001":                                     "want 1 to 250000",
 		ok + "histograms: exponential":                                "want classic, native or both",

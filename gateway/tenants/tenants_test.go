@@ -78,8 +78,8 @@ func TestParseRBAC(t *testing.T) {
 		"roles: [{name: a, permissions: [ignite]}]": "ignite",
 		"roles: [{name: a}, {name: a}]":             "no other",
 		"roles: [{name: a}]\nroleBindings: [{name: b, roles: [a], subjects: [{kind: robot, name: x}]}]": "robot",
-		"roles: [{name: a, namespaces: ['']}]":                                                          "namespace",
-		"roles: [null, {name: a, namespaces: null}]":                                                    "an item is empty",
+		"roles: [{name: a, namespaces: ['']}]":       "namespace",
+		"roles: [null, {name: a, namespaces: null}]": "an item is empty",
 		"rolls: []": "rolls",
 	} {
 		if _, err := ParseRBAC([]byte(doc)); err == nil || !strings.Contains(err.Error(), says) {

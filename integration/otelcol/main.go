@@ -37,7 +37,7 @@ func main() {
 		ProviderFactories: []confmap.ProviderFactory{fileprovider.NewFactory(), envprovider.NewFactory()},
 	}
 	command := otelcol.NewCommand(otelcol.CollectorSettings{
-		BuildInfo:              component.BuildInfo{Command: "otelcol", Version: "0.165.0"},
+		BuildInfo:              component.BuildInfo{Command: "otelcol", Version: "0.167.0"},
 		Factories:              components,
 		ConfigProviderSettings: otelcol.ConfigProviderSettings{ResolverSettings: resolver},
 	})
