@@ -58,7 +58,7 @@ docs: ## generate the configuration and metrics references, the OpenAPI document
 	$(GO) generate ./cmd/internal/openapi ./cmd/clew ./cmd/internal/dashboards
 	cd integration/chart && $(GO) test -count 1 -run TestSchema . -update
 
-api: ## generate the OpenAPI document, and from it the types of the web UI (needs Node)
+api: ## generate the OpenAPI document, and from it the types of the web UI (needs Node 26)
 	$(GO) generate ./cmd/internal/openapi
 	cd frontend/ui && $(NPM_CI) && npm run -s types
 
@@ -237,10 +237,10 @@ microbench: ## run the Go benchmarks and report allocations
 lint: ## run golangci-lint
 	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION) run $(PACKAGES)
 
-ui: ## rebuild the web UI into frontend/ui/dist, which is committed (needs Node 18.17 or newer)
+ui: ## rebuild the web UI into frontend/ui/dist, which is committed (needs Node 26)
 	cd frontend/ui && $(NPM_CI) && npm run -s types -- --check && npm run -s check && npm run -s lint && npm run -s test && npm run -s build
 
-test-ui: ## test the web UI in headless Chromium against a real process (UI_TESTS="search trace"; as root on Debian, installs what is missing)
+test-ui: ## test the web UI in headless Chromium against a real process (UI_TESTS="search trace"; needs Node 26; as root on Debian, installs what else is missing)
 	integration/ui/setup.sh
 	cd integration/ui && $(NPM_CI)
 	@rm -f build/tests/ui.json

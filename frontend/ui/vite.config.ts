@@ -1,7 +1,7 @@
 import { defineConfig } from 'vite';
-import { chunkOf } from './scripts/chunks';
-import { leanLibraries } from './scripts/lean-libraries';
-import { licences } from './scripts/licences';
+import { chunkOf } from './scripts/chunks.ts';
+import { leanLibraries } from './scripts/lean-libraries.ts';
+import { licences } from './scripts/licences.ts';
 
 // URLs in the output are relative: the server puts a <base> into the page
 // that fits the path it is served under. Names carry a hash of the content and
@@ -9,13 +9,10 @@ import { licences } from './scripts/licences';
 export default defineConfig({
   base: './',
   plugins: [leanLibraries(), licences()],
-  esbuild: {
+  oxc: {
     // Children as arguments are shorter than the `children` properties of the automatic runtime.
-    jsx: 'transform',
-    jsxFactory: '_h',
-    jsxFragment: '_Fragment',
+    jsx: { runtime: 'classic', pragma: '_h', pragmaFrag: '_Fragment' },
     jsxInject: "import { h as _h, Fragment as _Fragment } from 'preact'",
-    legalComments: 'none',
   },
   build: {
     target: 'es2022',
@@ -23,14 +20,17 @@ export default defineConfig({
     cssCodeSplit: false,
     assetsInlineLimit: 0,
     reportCompressedSize: false,
-    rollupOptions: {
+    rolldownOptions: {
+      // Each module goes where chunkOf says, without its imports. The entry must then export what the pages share.
+      preserveEntrySignatures: 'allow-extension',
       output: {
-        manualChunks: chunkOf,
-        // Vite already preloads all scripts that a page needs.
-        hoistTransitiveImports: false,
+        codeSplitting: { groups: [{ name: chunkOf, debugName: 'pages' }], includeDependenciesRecursively: false },
+        comments: { legal: false },
       },
     },
   },
+  // jsxInject also reaches the worker's files, which would bring all of Preact with them.
+  worker: { rolldownOptions: { treeshake: { moduleSideEffects: false } } },
   server: {
     proxy: { '^/(api|tempo|prometheus)/': process.env['CLEW'] ?? 'http://127.0.0.1:16686' },
   },

@@ -5,10 +5,9 @@
 import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { run } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { buildClew } from './lib/clew.mjs';
 
-const dir = fileURLToPath(new URL('.', import.meta.url));
+const dir = import.meta.dirname;
 const args = process.argv.slice(2);
 const names = args.filter((a) => !a.startsWith('-'));
 const only = new RegExp(args.find((a) => a.startsWith('-run='))?.slice(5) ?? '');

@@ -1,11 +1,14 @@
 #!/bin/sh
 # Makes sure that what the browser tests need is there: Node, npm, Chromium and Jaeger's
 # server, for its UI; and for pictures (setup.sh fonts) the typefaces that the styles ask for
-# first. As root on Debian it installs what is missing.
+# first. As root on Debian it installs what is missing, except Node: Debian's is too old.
 set -eu
+node=$(node -p 'parseInt(process.versions.node)' 2>/dev/null) || node=0
+if [ "$node" -lt 26 ] || ! command -v npm >/dev/null; then
+  echo "please install Node 26 or newer, with npm: https://nodejs.org" >&2
+  exit 1
+fi
 missing=
-command -v node >/dev/null || missing="$missing nodejs"
-command -v npm >/dev/null || missing="$missing npm"
 browser=${CHROMIUM:-}
 for name in chromium-headless-shell chromium chromium-browser google-chrome; do
   ! command -v $name >/dev/null || browser=$name

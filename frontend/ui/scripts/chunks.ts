@@ -1,8 +1,8 @@
 // Decides which modules share a script. Left alone, the bundler writes a script for each set of pages that share a
 // module. Dozens of small scripts compress badly, and each repeats a long list of imports.
-import type { Rollup } from 'vite';
+import type { Rolldown } from 'vite';
 
-type Graph = Rollup.ManualChunkMeta;
+type Graph = Rolldown.ChunkingContext;
 
 /** Directories of src/pages that are loaded together, because one leads to the other. The rest have a script each. */
 const together: Record<string, string[]> = {
@@ -30,11 +30,11 @@ function scriptOf(id: string): string {
   return Object.keys(together).find((name) => together[name].includes(directory)) ?? directory;
 }
 
-/** Returns a module and all modules that import it, directly or not. */
-function withImporters(id: string, graph: Graph): Set<string> {
+/** Returns a module and all modules that import it, or that it imports, directly or not. */
+function reachable(id: string, way: 'importers' | 'importedIds', graph: Graph): Set<string> {
   const found = new Set([id]);
   for (const one of found) {
-    for (const importer of graph.getModuleInfo(one)?.importers ?? []) found.add(importer);
+    for (const next of graph.getModuleInfo(one)?.[way] ?? []) found.add(next);
   }
   return found;
 }
@@ -42,7 +42,7 @@ function withImporters(id: string, graph: Graph): Set<string> {
 /** Returns the scripts that cannot run without a module. */
 function usersOf(id: string, graph: Graph): string[] {
   const users = new Set<string>();
-  for (const one of withImporters(id, graph)) {
+  for (const one of reachable(id, 'importers', graph)) {
     const info = graph.getModuleInfo(one);
     if (info?.isEntry) users.add(shell);
     if (info?.dynamicImporters.length) users.add(scriptOf(one));
@@ -51,8 +51,7 @@ function usersOf(id: string, graph: Graph): string[] {
 }
 
 function needsCharts(id: string, graph: Graph): boolean {
-  const library = [...graph.getModuleIds()].filter((one) => one.includes('/uplot/'));
-  return library.some((one) => withImporters(one, graph).has(id));
+  return [...reachable(id, 'importedIds', graph)].some((one) => one.includes('/uplot/'));
 }
 
 /** Returns the name of a module's script. A module has all users of its importers, so the scripts form no cycle. */

@@ -4,9 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-const repository = fileURLToPath(new URL('../../..', import.meta.url));
+const repository = join(import.meta.dirname, '../../..');
 const root = process.argv[2] ?? repository;
 const list = 'frontend/ui/scripts/not-linted.txt';
 const lines = (text) => text.split(/\r?\n/).filter(Boolean);

@@ -4,9 +4,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 
-const script = fileURLToPath(new URL('lint.mjs', import.meta.url));
+const script = join(import.meta.dirname, 'lint.mjs');
 const list = 'frontend/ui/scripts/not-linted.txt';
 const old = 'frontend/ui/src/old.ts';
 const withAny = 'export const value: any = 1;\n';

@@ -14,13 +14,14 @@ export interface Answer<T> {
 
 /** A failed request, with a message for the user. */
 export class APIError extends Error {
-  constructor(
-    /** The HTTP status, or 0 if there was no response. */
-    readonly status: number,
-    message: string,
-    readonly incomplete: Completeness | null = null,
-  ) {
+  /** The HTTP status, or 0 if there was no response. */
+  readonly status: number;
+  readonly incomplete: Completeness | null;
+
+  constructor(status: number, message: string, incomplete: Completeness | null = null) {
     super(message);
+    this.status = status;
+    this.incomplete = incomplete;
   }
 }
 

@@ -27,11 +27,13 @@ const lines = (parts: string[]): string => `\n${parts.join('\n')}\n`.toLowerCase
 
 /** Searches within a trace. Each span's searchable text is built on first use and cached. */
 export class Finder {
+  private readonly t: Trace;
   private readonly texts: (string | undefined)[];
   private readonly resources: string[];
   private readonly scopes: string[];
 
-  constructor(private readonly t: Trace) {
+  constructor(t: Trace) {
+    this.t = t;
     this.texts = new Array<string | undefined>(t.count);
     this.resources = t.resources.map((r) => lines(pairs(r.attributes)));
     this.scopes = t.scopes.map((s) => lines([s.name, s.version, ...pairs(s.attributes)]));

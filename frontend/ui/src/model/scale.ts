@@ -36,10 +36,10 @@ const ceilTo = (v: number): number => Math.min(...steps.map((s) => s * decade(v)
 
 /** At most seven of the numbers 1, 2, 5 times a power of ten. */
 function logMarks(lo: number, hi: number): number[] {
-  for (const of of [[1, 2, 5], [1, 3], [1]]) {
+  for (const factors of [[1, 2, 5], [1, 3], [1]]) {
     const all: number[] = [];
-    for (let d = decade(lo); d <= hi; d *= 10) all.push(...of.map((s) => s * d).filter((v) => v >= lo * 0.999 && v <= hi * 1.001));
-    if (all.length <= 6 || of.length === 1) return all.length <= 7 ? all : all.filter((_, i) => i % 2 === 0);
+    for (let d = decade(lo); d <= hi; d *= 10) all.push(...factors.map((s) => s * d).filter((v) => v >= lo * 0.999 && v <= hi * 1.001));
+    if (all.length <= 6 || factors.length === 1) return all.length <= 7 ? all : all.filter((_, i) => i % 2 === 0);
   }
   return [];
 }

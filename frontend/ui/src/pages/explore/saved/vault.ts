@@ -1,6 +1,6 @@
 // Encrypts what stays in the browser after a logout. The browser's own cryptography is missing on plain HTTP.
-import { xchacha20poly1305 } from '@noble/ciphers/chacha';
-import { bytesToHex, bytesToUtf8, concatBytes, hexToBytes, utf8ToBytes } from '@noble/ciphers/utils';
+import { xchacha20poly1305 } from '@noble/ciphers/chacha.js';
+import { bytesToHex, bytesToUtf8, concatBytes, hexToBytes, utf8ToBytes } from '@noble/ciphers/utils.js';
 
 const nonceBytes = 24;
 

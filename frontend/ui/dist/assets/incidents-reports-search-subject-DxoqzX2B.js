@@ -1,1 +1,0 @@
-import{k as a}from"./index-BGPXj_HF.js";function u({label:l,value:t,choices:r,onChange:o}){return a("div",{class:"segmented",role:"group","aria-label":l},r.map(e=>a("button",{type:"button",key:e.value,"aria-pressed":e.value===t,title:e.what,onClick:()=>e.value!==t&&o(e.value)},e.label)))}export{u as S};
