@@ -11,7 +11,7 @@ export default defineConfig({
   plugins: [leanLibraries(), licences()],
   oxc: {
     // Children as arguments are shorter than the `children` properties of the automatic runtime.
-    jsx: { runtime: 'classic', pragma: '_h', pragmaFrag: '_Fragment' },
+    jsx: { runtime: 'classic', pragma: '_h', pragmaFrag: '_Fragment', development: false },
     jsxInject: "import { h as _h, Fragment as _Fragment } from 'preact'",
   },
   build: {
