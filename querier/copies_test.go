@@ -1,6 +1,7 @@
 package querier_test
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -43,7 +45,8 @@ func inCopies(rng *rand.Rand, spans []*oSpan) (sent []*oSpan) {
 			early.status, early.message = rng.IntN(3), ""
 		}
 		if rng.IntN(2) == 0 {
-			last.event, last.resource, last.parent = nil, nil, [8]byte{}
+			last.event, last.parent = nil, [8]byte{}
+			last.resource = slices.DeleteFunc(slices.Clone(s.resource), func(a oAttr) bool { return a.key != "k8s.namespace.name" })
 		}
 		sent, s.otherNames = append(sent, &last, &early), []string{last.name, early.name}
 	}
@@ -64,6 +67,10 @@ func TestCopiesInEveryPlace(t *testing.T) {
 		step.id, step.parent, step.name, step.kind = [8]byte{2}, job.id, "step", int(ptrace.SpanKindInternal)
 		pushes[0], pushes[1], pushes[2] = append(pushes[0], &started, &step), append(pushes[1], &ended), append(pushes[2], &late)
 	}
+	withCopiesInEveryPlace(t, pushes, func(t *testing.T, q anyQuerier) { checkJobs(t, q, jobs) })
+}
+
+func withCopiesInEveryPlace(t *testing.T, pushes [3][]*oSpan, check func(*testing.T, anyQuerier)) {
 	for _, place := range []string{"one head", "three heads", "blocks and a head", "three blocks", "merged"} {
 		rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 		var live sets
@@ -82,8 +89,43 @@ func TestCopiesInEveryPlace(t *testing.T) {
 				blocks.merge(t, rng)
 			}
 		}
-		t.Run(place, func(t *testing.T) { checkJobs(t, newQuerier(live, blocks), jobs) })
+		t.Run(place, func(t *testing.T) { check(t, newQuerier(live, blocks)) })
 	}
+}
+
+// TestCopyRevealsNoHiddenSpan has a restricted user send copies, in their own namespace, of spans that have none or another.
+func TestCopyRevealsNoHiddenSpan(t *testing.T) {
+	const key = "k8s.namespace.name"
+	resources := [][]oAttr{nil, {{key, ""}}, {{key, int64(1)}}, {{key, "bank"}}}
+	var pushes [3][]*oSpan
+	for n, resource := range resources {
+		hidden := oSpan{trace: [16]byte{15: byte(n + 1)}, id: [8]byte{1}, service: "pay", name: "charge", start: base, end: base + 1e9}
+		shorter, longer := hidden, hidden
+		hidden.resource, hidden.attrs = resource, []oAttr{{"card", "secret"}}
+		shorter.resource, shorter.end = []oAttr{{key, "mine"}}, base
+		longer.resource, longer.end = shorter.resource, base+2e9
+		pushes[0], pushes[1], pushes[2] = append(pushes[0], &hidden), append(pushes[1], &shorter), append(pushes[2], &longer)
+	}
+	withCopiesInEveryPlace(t, pushes, func(t *testing.T, q anyQuerier) {
+		for user, want := range map[*redact.Reader]int{nil: len(resources), redact.Parse("mine"): 0} {
+			ctx := redact.NewContext(t.Context(), user)
+			const filter = `{ resource.k8s.namespace.name = "mine" && span.card = "secret" }`
+			found, err := q.SearchTraceQL(ctx, tenant.Single, &traceql.SearchRequest{Query: parse(t, filter), Limit: 10})
+			if err != nil || len(found.Traces) != want {
+				t.Errorf("user %v finds %+v, %v; want %d traces", user, found, err, want)
+			}
+			m, err := q.QueryMetrics(ctx, tenant.Single, &traceql.MetricsRequest{Query: parse(t, filter+" | count_over_time() by (span.card)"), Start: base - 1, End: base + 1e9, Instant: true})
+			if err != nil || len(m.Series) != min(want, 1) {
+				t.Errorf("user %v counts %+v, %v", user, m, err)
+			}
+			for _, s := range pushes[0] {
+				tr, _, err := q.Trace(ctx, tenant.Single, s.trace, storage.TimeRange{})
+				if err != nil || len(tr.Spans) != 1 || bytes.Contains(tr.Wire(), []byte("secret")) != (user == nil) {
+					t.Errorf("user %v, resource %v: %+v, %v", user, s.resource, tr, err)
+				}
+			}
+		}
+	})
 }
 
 func TestMergedSpanOfDeletedTraceDoesNotCount(t *testing.T) {

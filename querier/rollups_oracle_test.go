@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/copiestest"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -153,7 +154,7 @@ func (f *fleet) traces(without *manifest.Entry) rollupstest.Traces {
 			spans = append(spans, list...)
 		}
 	}
-	all, err := trace.AssembleAll(spans...)
+	all, err := trace.AssembleAll(copiestest.Merged(f.t, spans...)...)
 	if err != nil {
 		f.t.Fatal(err)
 	}

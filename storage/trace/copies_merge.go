@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -20,8 +19,7 @@ import (
 // differ, the one that ends last counts, and among those the value with the greater canonical form. It has the events
 // and links of all copies, each as often as one copy has it, and the events in the order of their times.
 //
-// Copies of different namespaces give a span with all of them in one text, separated by commas. No restricted user has
-// that namespace, so none can read a hidden span by sending a copy of it.
+// If the copies differ in their namespace, or only some have one, the result has a list of all (mixedNamespaces).
 //
 // The result depends only on the set of copies, even if some of them were merged before. For that it records the
 // duration of each copy that it has taken a value from, if that is shorter than its own (borrowedField).
@@ -43,7 +41,7 @@ func MergeCopies(list []Encoded, group []int) (merged Encoded, same []int, err e
 		}
 		resources, scopes, spans = append(resources, list[i].Resource), append(scopes, list[i].Scope), append(spans, list[i].Span)
 	}
-	m.namespaces = namespacesOf(resources)
+	m.namespaces = mixedNamespaces(resources)
 	merged = Encoded{m.merge(resourceSpansMessage, resources), m.merge(scopeSpansMessage, scopes), m.merge(spanMessage, spans)}
 	merged.Span = m.appendBorrowed(merged.Span)
 	id, err := Identity(merged.Resource, merged.Scope, merged.Span)
@@ -63,23 +61,8 @@ type copyMerger struct {
 	copies   []mergedCopy
 	duration int64            // the longest
 	borrowed map[uint64]int64 // of the result; see mergedCopy
-	// namespaces is the attribute of the result's resource, or nil if no copy has a namespace.
+	// namespaces is the attribute of the result's resource, or nil if it is merged like any other.
 	namespaces []byte
-}
-
-func namespacesOf(resources [][]byte) (attribute []byte) {
-	var all []string
-	for _, r := range resources {
-		if text := ResourceText(r, namespaceKey); text != "" {
-			all = append(all, strings.Split(text, ",")...)
-		}
-	}
-	if len(all) == 0 {
-		return nil
-	}
-	slices.Sort(all)
-	value := appendMessageField(nil, 1, []byte(strings.Join(slices.Compact(all), ",")))
-	return appendMessageField(nil, 1, appendMessageField(appendMessageField(nil, 1, []byte(namespaceKey)), 2, value))
 }
 
 // mergedCopy says how recent the values of a copy are.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -12,9 +11,11 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/storagetest/copiestest"
 )
 
-// sent is a copy of a span as plain values. Its texts have one length, so their canonical order is the usual one.
+// sent is a copy of a span as plain values.
 type sent struct {
 	end                  uint64
 	name, message        string
@@ -50,12 +51,13 @@ func (c sent) otlp(t *testing.T, change func(ptrace.ResourceSpans, ptrace.Span))
 	return marshal(t, td)
 }
 
-func onlySpan(t *testing.T, tr *Trace) sent {
+func onlySpan(t *testing.T, otlp []byte) sent {
 	t.Helper()
-	if len(tr.Spans) != 1 {
-		t.Fatalf("%d spans", len(tr.Spans))
+	td, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(otlp)
+	if err != nil || td.SpanCount() != 1 {
+		t.Fatalf("%x is not one span: %v", otlp, err)
 	}
-	rs := Decode(tr).ResourceSpans().At(0)
+	rs := td.ResourceSpans().At(0)
 	s := rs.ScopeSpans().At(0).Spans().At(0)
 	got := sent{uint64(s.EndTimestamp()), s.Name(), s.Status().Message(), s.Status().Code(), s.Attributes().AsRaw(), rs.Resource().Attributes().AsRaw(), nil}
 	delete(got.resource, "service.name")
@@ -88,46 +90,6 @@ func randomCopy(rng *rand.Rand) sent {
 	return c
 }
 
-// counting returns the span that counts for some copies, by the rule of the manual.
-func counting(copies []sent) sent {
-	out := sent{attributes: map[string]any{}, resource: map[string]any{}}
-	decide := func(value func(sent) string) (best string) {
-		end := uint64(0)
-		for _, c := range copies {
-			if v := value(c); v != "" && cmp.Or(cmp.Compare(c.end, end), cmp.Compare(v, best)) > 0 {
-				best, end = v, c.end
-			}
-		}
-		return best
-	}
-	out.name, out.message = decide(func(c sent) string { return c.name }), decide(func(c sent) string { return c.message })
-	codes := []string{"", "1", "2"}
-	out.code = ptrace.StatusCode(slices.Index(codes, decide(func(c sent) string { return codes[c.code] })))
-	most, namespaces := map[uint64]int{}, map[any]bool{}
-	for _, c := range copies {
-		namespaces[c.resource[namespaceKey]] = true
-		out.end = max(out.end, c.end)
-		for key := range c.attributes {
-			out.attributes[key] = decide(func(c sent) string { v, _ := c.attributes[key].(string); return v })
-		}
-		for key := range c.resource {
-			out.resource[key] = decide(func(c sent) string { v, _ := c.resource[key].(string); return v })
-		}
-		own := map[uint64]int{}
-		for _, at := range c.events {
-			own[at]++
-			most[at] = max(most[at], own[at])
-		}
-	}
-	if namespaces["x"] && namespaces["y"] {
-		out.resource[namespaceKey] = "x,y"
-	}
-	for _, at := range slices.Sorted(maps.Keys(most)) {
-		out.events = append(out.events, slices.Repeat([]uint64{at}, most[at])...)
-	}
-	return out
-}
-
 // TestCopiesOracle merges random copies two at a time, in any order and grouping, and some of them again.
 func TestCopiesOracle(t *testing.T) {
 	rng := seeded(t)
@@ -139,14 +101,14 @@ func TestCopiesOracle(t *testing.T) {
 			parts = append(parts, copies[len(copies)-1].otlp(t, nil))
 		}
 		whole := mustAssemble(t, parts...)
+		want := onlySpan(t, copiestest.Merged(t, parts...)[0])
 		parts = append(parts, parts[rng.IntN(len(parts))])
 		for len(parts) > 1 {
 			rng.Shuffle(len(parts), func(i, j int) { parts[i], parts[j] = parts[j], parts[i] })
 			parts = append(parts[2:], mustAssemble(t, parts[0], parts[1]).Wire())
 		}
-		want := counting(copies)
 		for _, tr := range []*Trace{whole, mustAssemble(t, parts[0])} {
-			if got := onlySpan(t, tr); !reflect.DeepEqual(got, want) {
+			if got := onlySpan(t, tr.Wire()); !reflect.DeepEqual(got, want) {
 				t.Fatalf("%+v\nis   %+v\nwant %+v", copies, got, want)
 			}
 		}
