@@ -80,3 +80,27 @@ func TestUpgrade(t *testing.T) {
 	}
 	l.check(nil)
 }
+
+// TestUpgradeOfEarlierAssembly has a block with the format and the rules of today, as 0.6.0 writes it.
+func TestUpgradeOfEarlierAssembly(t *testing.T) {
+	l, _ := newMemoryLab(t, 1)
+	id := tenant.ID("shop")
+	l.now = l.now.Truncate(time.Hour)
+	current := l.add(id, 5)
+	earlier, _ := l.buildOf(id, l.randomRequests(5))
+	earlier.Block.Assembly = 0
+	noError(t, l.commit(id, earlier))
+	c := l.compactor(DefaultConfig())
+	for range 2 {
+		noError(t, c.mergeAll(t.Context()))
+	}
+	blocks := l.blocks(id)
+	if len(blocks) != 2 || !slices.ContainsFunc(blocks, func(e *manifest.Entry) bool { return e.ID == current }) || c.backlog().Outdated != 0 {
+		t.Fatalf("%d of the blocks %+v are outdated; want two, with %s", c.backlog().Outdated, blocks, current)
+	}
+	for _, e := range blocks {
+		if e.ID == earlier.Block.ID || e.Assembly != versions.Assembly {
+			t.Errorf("%+v was not rewritten", e)
+		}
+	}
+}

@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // dataOfRelease is a data directory that a release left after being killed. Its archive, testdata/COMMIT.tar.zst, is
@@ -31,30 +32,29 @@ import (
 //   - gone/TENANT-N.otlp: those that a deletion or a retention rule has removed;
 //   - retention.yaml: the retention rules with which the release ran.
 type dataOfRelease struct {
-	release  string
-	commit   string
-	outdated bool     // the compactor rewrites its blocks
-	tenants  []string // those in pushed/
-	check    func(c logsClient, dir string)
+	release string
+	commit  string
+	tenants []string // those in pushed/
+	check   func(c logsClient, dir string)
 }
 
 var dataOfReleases = []dataOfRelease{
 	// Blocks of versions 1 and 2, a WAL, manifests with a pin, and a tenant's overrides.
-	{release: "0.1.0", commit: "f494173", outdated: true, tenants: []string{"a", "b"}, check: checkPinsAndLimits},
+	{release: "0.1.0", commit: "f494173", tenants: []string{"a", "b"}, check: checkPinsAndLimits},
 	// Blocks of version 3 with split traces and duplicates, a WAL, overrides and a saved query.
-	{release: "0.2.0", commit: "bf2859b0", outdated: true, tenants: []string{"shop"}, check: func(c logsClient, _ string) {
+	{release: "0.2.0", commit: "bf2859b0", tenants: []string{"shop"}, check: func(c logsClient, _ string) {
 		checkOrders(c, 1799167200, `"span.http.route"`)
 	}},
 	// The same in version 4, and removed spans, deletions, an archived trace, and stored rules of version 1.
-	{release: "0.3.0", commit: "1f598f6c", outdated: true, tenants: []string{"shop", "thinned", "erased"}, check: func(c logsClient, _ string) {
+	{release: "0.3.0", commit: "1f598f6c", tenants: []string{"shop", "thinned", "erased"}, check: func(c logsClient, _ string) {
 		checkOrders(c, 1799167800, `"/users/{name}"`)
 		checkRemovedOrders(c, 1798908600)
 		c.expect("shop", "", "ports.jaeger", "/api/clew/rules/export", http.StatusOK, map[string]int{"checkout works": 1, "status = error": 1})
 	}},
 	// Log records in blocks, in the WAL and in the archive, a deletion, and stored rules of version 2.
-	{release: "0.4.0", commit: "5d311dea", outdated: true, check: checkLogRecords},
+	{release: "0.4.0", commit: "5d311dea", check: checkLogRecords},
 	// A block of version 6 with probes, waits and a sidecar, overrides with a role, and stored rules of version 3.
-	{release: "0.5.0", commit: "03fa2427", outdated: true, tenants: []string{"shop"}, check: checkPushedRequests},
+	{release: "0.5.0", commit: "03fa2427", tenants: []string{"shop"}, check: checkPushedRequests},
 	// What 0.3.0 has, in version 7 and with stored rules of version 4. Also outcomes, a dialect and log records.
 	{release: "0.6.0", commit: "4d53d9ba", tenants: []string{"shop", "thinned", "erased"}, check: func(c logsClient, _ string) {
 		checkOrders(c, 1799167920, `"ledger | * | 503 => refused"`)
@@ -84,7 +84,7 @@ func TestDataOfReleases(t *testing.T) {
 			// From the release's blocks and WAL, after this version has flushed and stopped, and in the newest format.
 			rate := c.Compactor.UpgradeRateBytes
 			c.Compactor.UpgradeRateBytes = 0 // so that the blocks are read before they are rewritten
-			for _, rewrites := range []bool{false, false, data.outdated} {
+			for _, rewrites := range []bool{false, false, true} {
 				if rewrites {
 					c.Compactor.UpgradeRateBytes, c.Compactor.Interval = rate, time.Second
 				}
@@ -120,10 +120,10 @@ func awaitRewritten(t *testing.T, dataDir string) {
 		lists, err := inspected[inspect.ManifestsReport](t, "manifest", "--data-dir", dataDir)
 		for _, l := range lists {
 			for _, b := range l.Blocks {
-				var meta struct{ Format int }
+				var meta struct{ Format, Assembly int }
 				text, _ := os.ReadFile(filepath.Join(dataDir, "store", string(l.Tenant), "blocks", b.Block.String(), block.MetaObject))
-				if err := json.Unmarshal(text, &meta); err != nil || meta.Format != block.FormatVersion() {
-					return fmt.Errorf("block %s of tenant %s has the format %d", b.Block, l.Tenant, meta.Format)
+				if err := json.Unmarshal(text, &meta); err != nil || meta.Format != block.FormatVersion() || meta.Assembly != versions.Assembly && b.Spans > 0 {
+					return fmt.Errorf("block %s of tenant %s has %+v", b.Block, l.Tenant, meta)
 				}
 			}
 		}

@@ -47,7 +47,7 @@ func (t *Totals) add(o Totals) {
 // is selected. So it may depend only on these properties of a block:
 //
 //   - the hour of Committed
-//   - Level, MinReader, Dialects, Rules and AppliedTombstones
+//   - Level, MinReader, Assembly, Dialects, Rules and AppliedTombstones
 //   - whether it has traces, or only rollups
 //   - Thinning, except for Kept
 //   - whether DataBytes is below some limit
@@ -59,13 +59,14 @@ type kind struct {
 	at, until                    time.Duration
 	rules, share, weight, policy uint32
 	dialects                     uint32
-	level, minReader             uint8
+	level, minReader, assembly   uint8
 	hasTraces, rollupsOnly       bool
 	judged, waiting              bool
 }
 
 func kindOf(e *manifest.Entry) kind {
-	k := kind{applied: e.AppliedTombstones, rules: e.Rules, dialects: e.Dialects, level: e.Level, minReader: e.MinReader, hasTraces: e.Traces() > 0, rollupsOnly: e.RollupsOnly()}
+	k := kind{applied: e.AppliedTombstones, rules: e.Rules, dialects: e.Dialects, level: e.Level, minReader: e.MinReader, assembly: e.Assembly,
+		hasTraces: e.Traces() > 0, rollupsOnly: e.RollupsOnly()}
 	if t := e.Thinning; t != nil {
 		k.judged, k.waiting, k.at, k.until, k.share, k.weight, k.policy = true, t.Waiting, t.At, t.Until, t.Share, t.Weight, t.Policy
 	}

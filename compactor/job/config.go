@@ -52,9 +52,9 @@ type Config struct {
 	// querier then computes both from spans after it starts.
 	CorrectionsInterval time.Duration `yaml:"corrections_interval" min:"0"`
 	// UpgradeRateBytes is how many bytes of outdated blocks a compactor rewrites per second, on average. A
-	// block is outdated if it has an earlier format, if a release has changed the dialects of libraries, or if its
-	// tenant's operation patterns or weight attribute have changed. Until then, queries scan it, which is slower. 0
-	// disables these rewrites.
+	// block is outdated if 0.6.0 or an earlier release wrote it, if a release has changed the dialects of libraries, or
+	// if its tenant's operation patterns or weight attribute have changed. Until then, queries may scan it, which is
+	// slower. 0 disables these rewrites.
 	UpgradeRateBytes setting.Bytes `yaml:"upgrade_rate_bytes" min:"0"`
 	// Grace is how long the objects of a merged or expired block are kept for queries that are still
 	// running. It must be at least frontend.query_timeout plus 10 minutes.

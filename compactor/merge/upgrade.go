@@ -8,11 +8,13 @@ import (
 	"github.com/clewtrace/clew/compactor/plan"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // A block is outdated if it has an earlier format, or if its rollups were counted under other rules than its tenant has
-// now. Queries must scan such a block, and convert its counts of removed spans. The compactor rewrites outdated blocks
-// when it has nothing else to do, at a limited rate. That is a merge with one input, so a crash leaves either block.
+// now. Queries must scan such a block, and convert its counts of removed spans. A block of an earlier versions.Assembly
+// is outdated too, because queries take its rows and trees as they are. The compactor rewrites outdated blocks when it
+// has nothing else to do, at a limited rate. That is a merge with one input, so a crash leaves either block.
 
 // UpgradeRate limits the rewrites of outdated blocks of all tenants together. Env.Working guards it.
 type UpgradeRate struct {
@@ -29,6 +31,8 @@ func (mg *Merger) outdatedBlocks(blocks *inventory.Inventory) []*manifest.Entry 
 			return false
 		case e.RollupsOnly(): // only rollups.Built.Converted can change it, and the tenant's settings have no part in that
 			return int(e.Dialects) != rules.Dialects()
+		case e.Assembly < versions.Assembly:
+			return true
 		}
 		return e.Rules != checksum || int(e.Dialects) != rules.Dialects() // each format has its own checksum
 	})

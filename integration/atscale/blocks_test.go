@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // The sizes of the traffic of clew load, in blocks of format 3.
@@ -46,7 +47,7 @@ func (w *world) meta(level int, rows uint64, from, to time.Time, part, parts int
 func blockOfPart(rows uint64, part, parts int) *block.Meta {
 	traces := max(rows/spansPerTrace, 1)
 	m := &block.Meta{Tenant: big, Format: block.FormatVersion(), MinReader: block.FormatVersion(), Rows: rows, Traces: traces}
-	m.Rules = (*derived.Rules)(nil).ID() // otherwise a compactor would upgrade the block
+	m.Rules, m.Assembly = (*derived.Rules)(nil).ID(), versions.Assembly // otherwise a compactor would upgrade the block
 	blooms := (traces + bloomTraces - 1) / bloomTraces
 	width := math.MaxUint64 / (uint64(parts) * blooms)
 	idAt := func(position uint64) (id trace.ID) {

@@ -17,7 +17,8 @@ import (
 )
 
 // TestWriteAsReleased writes the requests of the golden block of 0.6.0 again and compares every byte, so that
-// 0.6.0 can use whatever is written during an upgrade. The index has one more section, which 0.6.0 skips.
+// 0.6.0 can use whatever is written during an upgrade. The index has one more section and meta.json one more
+// field, which 0.6.0 skips.
 func TestWriteAsReleased(t *testing.T) {
 	kept := blocktest.ReadFolder(t, "testdata/v7")
 	m, err := meta.Parse(kept[object.Meta])
@@ -55,7 +56,7 @@ func TestWriteAsReleased(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := slices.IndexFunc(m.Objects, func(o object.Info) bool { return o.Name == object.Index })
-	written.Objects[at] = m.Objects[at]
+	written.Objects[at], written.Assembly = m.Objects[at], 0
 	if got, err := written.Encode(); err != nil || !bytes.Equal(got, kept[object.Meta]) {
 		t.Errorf("%s is %s: %v", object.Meta, got, err)
 	}

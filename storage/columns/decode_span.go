@@ -195,7 +195,7 @@ func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 	}
 	if len(d.extra) > 0 {
 		if r.Parent.IsZero() {
-			r.Parent, d.extra = withLinkedParent(id, d.extra)
+			r.Parent, d.extra = WithLinkedParent(id, d.extra, d.extra)
 		}
 		r.Extra = s.blobs.put(d.extra)
 	}
@@ -205,15 +205,15 @@ func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 	return ""
 }
 
-// withLinkedParent returns the parent ID that a link among the extra fields of a span names. If there is one, it adds an
-// empty parent_span_id to them. That field follows Row.Parent when the span is emitted, and the last occurrence counts,
-// so the span reads as it was sent.
-func withLinkedParent(id trace.ID, extra []byte) (trace.SpanID, []byte) {
-	parent := trace.LinkedParent(id, extra)
+// WithLinkedParent returns the parent ID that one of a span's links names. If there is one, it appends an empty
+// parent_span_id to the span's other fields. That field follows Row.Parent when the span is emitted, and the last
+// occurrence counts, so the span reads as it was sent.
+func WithLinkedParent(id trace.ID, links, others []byte) (trace.SpanID, []byte) {
+	parent := trace.LinkedParent(id, links)
 	if !parent.IsZero() {
-		extra = append(extra, tagParent, 0)
+		others = append(others, tagParent, 0)
 	}
-	return parent, extra
+	return parent, others
 }
 
 // usualHead is the fast path for a span that begins with its IDs and name in field order. It returns the

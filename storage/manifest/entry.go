@@ -30,6 +30,8 @@ type Entry struct {
 	Cuts                  []Cut   `json:",omitempty"`
 	Level                 uint8   // 0 if an ingester built the block; merges produce higher levels
 	MinReader             uint8   // oldest format version that can read the block
+	// Assembly is that of block.Meta. A process of 0.6.0 drops it when it writes the manifest, which costs a needless rewrite.
+	Assembly uint8 `json:",omitempty"`
 	// Dialects is the ID of the table of dialects in block.Meta.Rules. It is 0 before format 7. A process of 0.6.0 cuts the
 	// ID of a later table to 65535 when it writes the manifest, and the block then counts as that of another table.
 	Dialects uint32 `json:",omitempty"`
@@ -95,7 +97,7 @@ type Cut struct {
 func NewEntry(m *block.Meta, committed time.Time) *Entry {
 	e := &Entry{ID: m.Block, Committed: committed.UnixNano(), Normal: newPart(&m.Normal), OutOfWindow: newPart(&m.Wild),
 		Level: uint8(min(m.Level, math.MaxUint8)), MinReader: uint8(min(m.MinReader, math.MaxUint8)), Rules: RulesChecksum(m.Rules),
-		Dialects: uint32(derived.DialectsIn(m.Rules)), Removed: m.Removed, Thinning: m.Thinning}
+		Assembly: uint8(min(m.Assembly, math.MaxUint8)), Dialects: uint32(derived.DialectsIn(m.Rules)), Removed: m.Removed, Thinning: m.Thinning}
 	if m.Origin != nil { // the block may have been written months after its data
 		e.Committed = m.Origin.Stored
 	}
@@ -147,7 +149,7 @@ func objectsOf(blooms int) []string {
 // Meta returns the metadata that block.Open needs. Unlike meta.json it has no checksums, coverage or
 // lineage, and its ID ranges are widened to the manifest's precision.
 func (e *Entry) Meta(id tenant.ID) *block.Meta {
-	m := &block.Meta{Format: int(e.MinReader), MinReader: int(e.MinReader), Block: e.ID, Tenant: id, Level: int(e.Level),
+	m := &block.Meta{Format: int(e.MinReader), MinReader: int(e.MinReader), Block: e.ID, Tenant: id, Level: int(e.Level), Assembly: int(e.Assembly),
 		Rows: e.Rows(), Traces: e.Traces(), Normal: e.Normal.meta(), Wild: e.OutOfWindow.meta(),
 		Objects: make([]block.ObjectMeta, 0, 2+len(e.Blooms)), Blooms: make([]block.BloomMeta, 0, len(e.Blooms))}
 	m.Objects = append(m.Objects, block.ObjectMeta{Name: block.DataObject, Size: e.DataBytes}, block.ObjectMeta{Name: block.IndexObject, Size: e.IndexBytes})

@@ -27,7 +27,7 @@ func (e *Entry) encode() []byte {
 	}
 	b = protofield.AppendNumber(protofield.AppendBytes(b, 11, cuts), 12, uint64(e.Rules))
 	b = protofield.AppendBytes(protofield.AppendNumber(b, 13, e.Removed), 14, encodeThinning(e.Thinning))
-	return protofield.AppendNumber(b, 15, uint64(e.Dialects))
+	return protofield.AppendNumber(protofield.AppendNumber(b, 15, uint64(e.Dialects)), 16, uint64(e.Assembly))
 }
 
 func encodeThinning(t *block.Thinning) []byte {
@@ -120,6 +120,8 @@ func decodeEntry(b []byte) (*Entry, error) {
 			e.Thinning, err = decodeThinning(f.Bytes)
 		case 15:
 			e.Dialects = uint32(f.Value)
+		case 16:
+			e.Assembly = uint8(min(f.Value, math.MaxUint8))
 		}
 		return err
 	})

@@ -20,6 +20,10 @@ const DuplicateIndex = 2
 // Corrections is the newest version of edge deltas, and of the envelope of summaries. It is not negotiated either.
 const Corrections = 2
 
+// Assembly is the version of the rules by which a block's spans are made into traces: which of them are copies, and which
+// is a span's parent. It is 0 up to 0.6.0. Every release reads the blocks of all versions, so it is not negotiated.
+const Assembly = 1
+
 // Set holds one version for each format. A process that reads a version also reads all earlier ones.
 type Set struct {
 	RPC   int `json:"rpc"`   // messages between processes

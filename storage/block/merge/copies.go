@@ -15,18 +15,6 @@ import (
 // dropped. Otherwise the merged spans of a trace are put into a page of their own, which is then written like a page of
 // an input.
 
-// hasAdjacentCopies reports whether siblings have the same ID and start in the cursor's trace, as far as it is in the
-// current page. Releases up to 0.6.0 wrote differing copies into one block.
-func (c *cursor) hasAdjacentCopies() bool {
-	rows := c.page.rows[c.row:c.page.traces[c.trace].end]
-	for i := range rows {
-		if next := i + int(rows[i].subtree); next > i && next < len(rows) && rows[next].id == rows[i].id && rows[next].start == rows[i].start {
-			return true
-		}
-	}
-	return false
-}
-
 // mergeCopies returns the rows of the tree for which another span counts, and as OTLP those of these spans that no row
 // equals.
 func (j *traceJoiner) mergeCopies() (replaced []uint32, added []byte, err error) {

@@ -125,6 +125,9 @@ func mergeCaseOf(t testing.TB, seed uint64, copies bool) *mergeCase {
 		opts.ID, opts.Promotion = ulid.ULID{byte(i)}, mergeRules[rng.IntN(len(mergeRules))]
 		opts.RowGroupRows, opts.PageRows = 1+rng.IntN(400), 1+rng.IntN(100)
 		objects, m := formattest.WriteSet(t, s, opts)
+		if (int(seed)+i)%3 == 0 {
+			m.Assembly = 0 // as after 0.6.0 has written the manifest
+		}
 		local := rng.IntN(2) == 0
 		c.inputs, c.spans = append(c.inputs, openMemory(t, objects, m, local)), c.spans+m.Rows
 		c.objects, c.local = append(c.objects, objects), append(c.local, local)

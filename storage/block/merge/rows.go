@@ -107,7 +107,9 @@ func (m *pagePool) load(ctx context.Context, p *inputPage) error {
 			return err
 		}
 	}
-	p.rows = rows
+	if p.rows = rows; in.isAssembledEarlier() {
+		return m.linkParents(ctx, p)
+	}
 	return nil
 }
 

@@ -176,7 +176,7 @@ func (m *merger) traces(ctx context.Context, h cursors, outOfWindow bool) error 
 			err = m.deferTrace(ctx)
 		case m.opts.Hidden != nil && m.opts.Hidden(&id):
 			err = m.skipHidden(ctx)
-		case len(m.current) == 1 && !m.pages.redactor.mayChange(m.current[0]) && !m.current[0].hasAdjacentCopies():
+		case len(m.current) == 1 && !m.pages.redactor.mayChange(m.current[0]) && !m.inputs[m.current[0].input].isAssembledEarlier():
 			err = m.copyTrace(ctx, outOfWindow)
 		default:
 			err = m.joinTrace(ctx, outOfWindow)

@@ -29,7 +29,7 @@ func (m *merger) copyTrace(ctx context.Context, outOfWindow bool) error {
 	return m.output.end(ctx)
 }
 
-// joinTrace joins and writes a trace that several inputs have.
+// joinTrace joins and writes a trace that several inputs have, or that may change.
 func (m *merger) joinTrace(ctx context.Context, outOfWindow bool) error {
 	id := m.current[0].key.id()
 	if err := m.output.begin(ctx, id, outOfWindow); err != nil {

@@ -53,6 +53,8 @@ type Meta struct {
 	Promotion string  `json:"promotion"` // rule that chose the columns
 	// Rules is the derived.Rules.ID by which the rollups were counted. It is empty before format 4.
 	Rules string `json:"rules,omitempty"`
+	// Assembly is the versions.Assembly of the block's writer.
+	Assembly int `json:"assembly,omitempty"`
 	// Removed is the number of spans that retention has removed, and that the block's rollups still count.
 	Removed uint64 `json:"removed,omitempty"`
 	// Thinning is nil unless retention rules have judged the block's traces. Origin is nil if an ingester wrote

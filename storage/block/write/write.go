@@ -30,6 +30,7 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // ErrEmpty reports an attempt to write a block from a Set without spans.
@@ -284,7 +285,7 @@ func (w *Writer) meta(duplicates int) *meta.Meta {
 		Created: o.Created, Rows: uint64(w.index.Index.Rows), Traces: normal.Traces + outOfWindow.Traces, Duplicates: uint64(duplicates),
 		Normal: normal, Wild: outOfWindow, Codec: page.Codec, Promotion: o.Promotion.String(), Objects: w.objects, Blooms: w.blooms,
 		Coverage: meta.MergeCoverage(o.Coverage), Quarantined: meta.MergeCoverage(o.Quarantined), Lineage: o.Lineage, Origin: o.Origin,
-		Rules: o.Rules.ID(), Removed: o.Removed.Spans(), Thinning: o.Thinning,
+		Rules: o.Rules.ID(), Assembly: versions.Assembly, Removed: o.Removed.Spans(), Thinning: o.Thinning,
 	}
 	first := true
 	for _, p := range []*meta.Part{&m.Normal, &m.Wild} {
