@@ -71,6 +71,7 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 		req.Apart = errorgroups.Probes{}
 		req.Before = 0
 		req.Echoes = false
+		req.OnlyFailures = true
 		probes, err := errorgroups.Find(r.Context(), a.q, t, req)
 		if err != nil {
 			return nil, err

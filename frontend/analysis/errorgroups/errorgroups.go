@@ -62,6 +62,8 @@ type Request struct {
 	Part string
 	// Traces, if not nil, has all traces in which Part selects spans. Only their log records are read.
 	Traces *traceql.TraceFilter
+	// OnlyFailures says that the caller does not use Answer.Handled. Answer.Cut then need not say what that lacks.
+	OnlyFailures bool
 	// Stacks asks for the stack traces of examples.
 	Stacks bool
 	// Echoes asks for Group.EchoOf, and for the logged lines of examples without words.
@@ -149,6 +151,8 @@ type finder struct {
 	handled []*joinedSpan
 	// hasManyRecords is nil until it is known whether the tenant has more than scannedRecords.
 	hasManyRecords *bool
+	// hasFarRecords is set if such a tenant has a trace in the range with a logged exception that is not near it.
+	hasFarRecords bool
 	// tracesShare and examplesShare are what the range and the lookback period together have of Request.Cache.
 	tracesShare, examplesShare cacheShare
 }

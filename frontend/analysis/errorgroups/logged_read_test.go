@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -421,12 +422,61 @@ func TestRecordsAtAnyTime(t *testing.T) {
 	for name, change := range map[string]func(*finder){
 		"few records":     func(*finder) {},
 		"many records":    func(f *finder) { f.scannedRecords = 2 },
-		"many exceptions": func(f *finder) { f.joinedTraces = 8 },
+		"many exceptions": func(f *finder) { f.joinedTraces, f.OnlyFailures = 8, true },
 	} {
 		a := l.find(t.Context(), change)
 		if len(a.Groups) != 1 || a.Groups[0].Type != "E" || a.Groups[0].Count != 6 || a.Groups[0].State == New || len(a.Cut) > 0 {
 			t.Errorf("%s: %s, %q", name, summary(a.Groups), a.Cut)
 		}
+	}
+}
+
+// TestHandledExceptionsAtAnyTime has successful requests, of which one has logged its exception by a clock in local time.
+func TestHandledExceptionsAtAnyTime(t *testing.T) {
+	l := newLab(t)
+	for _, off := range []time.Duration{0, -5 * time.Hour} {
+		r := logged(l.span(0, time.Minute, "cart", "", "get"), "E", "no cache", "")
+		r.Time = l.start.Add(time.Minute + off)
+		l.log(true, r)
+	}
+	for range 10 {
+		l.span(0, time.Minute, "cart", "", "get")
+	}
+	l.Push("a", true)
+	for name, c := range map[string]struct {
+		change func(*finder)
+		count  int
+		cut    []string
+	}{
+		"few records":       {func(*finder) {}, 2, nil},
+		"many records":      {func(f *finder) { f.scannedRecords = 2 }, 2, nil},
+		"many traces too":   {func(f *finder) { f.scannedRecords, f.joinedTraces = 2, 8 }, 1, []string{nearRecordsOnly}},
+		"many exceptions":   {func(f *finder) { f.joinedTraces = 1 }, 1, []string{nearRecordsOnly}},
+		"only for failures": {func(f *finder) { f.scannedRecords, f.OnlyFailures = 2, true }, 1, nil},
+	} {
+		if a := l.find(t.Context(), c.change); len(a.Handled) != 1 || a.Handled[0].Count != c.count || !slices.Equal(a.Cut, c.cut) {
+			t.Errorf("%s: %s, %q", name, summary(a.Handled), a.Cut)
+		}
+	}
+}
+
+// TestGroupAtOddTimesIsNotCalledNew has a group whose earlier request lies beyond the failed traces that are looked at.
+func TestGroupAtOddTimesIsNotCalledNew(t *testing.T) {
+	l := newLab(t)
+	for _, at := range []time.Duration{time.Minute, -30 * time.Minute} {
+		s := l.span(0, at, "cart", "", "get")
+		fail(s, "")
+		r := logged(s, "E", "no order", "")
+		r.Time = l.start.Add(at + 13*time.Hour)
+		l.log(true, r)
+	}
+	for range 10 {
+		fail(l.span(0, -20*time.Minute, "cart", "", "put"), "other")
+	}
+	l.Push("a", true)
+	a := l.find(t.Context(), func(f *finder) { f.scannedRecords, f.joinedTraces, f.OnlyFailures = 2, 8, true })
+	if len(a.Groups) != 1 || a.Groups[0].Type != "E" || a.Groups[0].State != Unknown || len(a.Cut) != 1 {
+		t.Errorf("%s, %s, %q", summary(a.Groups), states(a), a.Cut)
 	}
 }
 

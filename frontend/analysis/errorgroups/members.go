@@ -19,6 +19,7 @@ import (
 // above 0, about so many traces are enough; see spans.Selection.OnlyNewest. total is the count of the group however
 // few of its spans are passed, or 0 if that is not known exactly.
 func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled bool, newest int, count spans.Tally) (found *Answer, total int, err error) {
+	r.OnlyFailures = !handled
 	f := &finder{Request: r, bounds: defaultBounds, q: q, tenant: t}
 	classifier := new(errorkind.Classifier).Worker()
 	wanted := true

@@ -163,7 +163,7 @@ func (c *check) addExceptions(ctx context.Context, all *comparison, found []*new
 }
 
 func (c *check) readErrors(ctx context.Context, s *Side, p period) (*errorgroups.Answer, error) {
-	req := errorgroups.Request{Rules: c.Rules.Derived, Start: p.from.Time(), End: p.to.Time(), Where: c.spansOf(s), MaxTraces: c.MaxResults}
+	req := errorgroups.Request{Rules: c.Rules.Derived, Start: p.from.Time(), End: p.to.Time(), Where: c.spansOf(s), OnlyFailures: true, MaxTraces: c.MaxResults}
 	if c.by.Of == storage.OfSpan {
 		req.Part = req.Where
 		req.Where = c.profile.Spans()
