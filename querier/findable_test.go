@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/block/blocktest"
@@ -123,6 +124,36 @@ func TestTextIsFoundAsItIsShown(t *testing.T) {
 		}
 		if list, _, err := q.Operations(t.Context(), tenant.Single, "caf\uFFFD"); err != nil || len(list) != 1 {
 			t.Errorf("%s: operations %+v, %v", place, list, err)
+		}
+	}
+}
+
+// TestKeyIsFoundAsItIsShown has a key with invalid UTF-8 in each scope.
+func TestKeyIsFoundAsItIsShown(t *testing.T) {
+	const stored, shown = "gr\xf6\xdfe", "gr\uFFFDe"
+	for place, q := range inEveryPlace(t, oneSpan(t, func(resource pcommon.Map, s ptrace.Span) {
+		resource.PutStr(stored, "r")
+		s.Attributes().PutStr(stored, "s")
+		s.Attributes().PutInt("n\xff", 7)
+		s.Events().AppendEmpty().Attributes().PutStr(stored, "e")
+		s.Links().AppendEmpty().Attributes().PutStr(stored, "l")
+	})) {
+		key := `"` + shown + `"`
+		expectTraces(t, place, q, map[string]int{
+			`resource.` + key + ` = "r"`: 1, `span.` + key + ` = "s"`: 1, `event.` + key + ` = "e"`: 1, `link.` + key + ` =~ "l.*"`: 1,
+			`.` + key + ` = "s"`: 1, `span.` + key + ` = "r"`: 0, `span.` + key + ` = nil`: 0, `tag(` + key + `, "e")`: 1,
+			"span.\"gr\uFFFD\uFFFDe\" != nil": 1, "span.\"n\uFFFD\" > 6": 1, "span.\"gr\uFFFD\" != nil": 0, `has("s")`: 1,
+		})
+		if ids := tracesOfSearch(t.Context(), t, q, &storage.Query{Tags: []storage.Tag{{Key: shown, Value: "s"}}}); len(ids) != 1 {
+			t.Errorf("%s: the tag finds %v", place, ids)
+		}
+		values, err := q.TagValues(t.Context(), tenant.Single, &traceql.TagValuesRequest{Field: &traceql.Field{Scope: traceql.ScopeSpan, Name: shown}, Limit: 10})
+		if err != nil || len(values.Values) != 1 || values.Values[0].S != "s" {
+			t.Errorf("%s: the values are %+v, %v", place, values, err)
+		}
+		m, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, "{ } | sum_over_time(span.\"n\uFFFD\") by (span."+key+")"), Start: base - 1, End: base + 1e9, Instant: true})
+		if err != nil || len(m.Series) != 1 || m.Series[0].Points[0].Value != 7 || m.Series[0].Labels[0].Value.S != "s" {
+			t.Errorf("%s: the sums are %+v, %v", place, m, err)
 		}
 	}
 }

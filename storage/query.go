@@ -40,7 +40,7 @@ type Query struct {
 // HasRepairedText reports whether a text of the query may stand for invalid UTF-8 (see package validtext). Source.Search
 // compares bytes, so it cannot answer such a query.
 func (q *Query) HasRepairedText() bool {
-	inTag := func(t Tag) bool { return validtext.MayBeRepaired(t.Value) }
+	inTag := func(t Tag) bool { return validtext.MayBeRepaired(t.Key) || validtext.MayBeRepaired(t.Value) }
 	return validtext.MayBeRepaired(q.Service) || validtext.MayBeRepaired(q.Operation) || slices.ContainsFunc(q.Tags, inTag)
 }
 

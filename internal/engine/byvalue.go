@@ -287,7 +287,7 @@ func (c *byValue) needleFor(without storage.Bitmap) storage.Needle {
 // a single string, which most batches may lack.
 func (c *byValue) mayHold(r *scan.Scan, f storage.Field, holds func(*storage.Value) bool) (may bool, err error) {
 	b, ok := r.Batch.(storage.Prober)
-	if !ok || c.equal == nil || c.null || f.Of != storage.OfResource || r.Loaded(f) != nil {
+	if !ok || c.equal == nil || c.null || f.Of != storage.OfResource || r.Loaded(f) != nil || scan.HasRepairedKey(f) {
 		return true, nil
 	}
 	err = r.WhileReading(func() (err error) {

@@ -81,7 +81,7 @@ type FactLister interface{ Facts() []derived.Facts }
 // ColumnOf is like Column, but rows outside a set may have no value. That saves time if the values are
 // computed row by row.
 func (r *Scan) ColumnOf(f storage.Field, rows storage.Bitmap) (c storage.Column, err error) {
-	if f.Of == storage.OfEvent || f.Of == storage.OfLink {
+	if (f.Of == storage.OfEvent || f.Of == storage.OfLink) && !HasRepairedKey(f) {
 		return r.listsOf(f, rows)
 	}
 	if f != operationField || r.columns[f] != nil {
@@ -111,6 +111,9 @@ func readColumn(ctx context.Context, b storage.Batch, f storage.Field, rows stor
 	if IsDerived(f) {
 		return derivations[f.Of-firstDerived].compute(ctx, b, rows)
 	}
+	if HasRepairedKey(f) {
+		return repairedKeyColumn(ctx, b, f)
+	}
 	return b.Column(ctx, f)
 }
 
@@ -119,7 +122,7 @@ func domainOf(ctx context.Context, b storage.Batch, f storage.Field) (d Domain) 
 	switch {
 	case f == derivedField(traceql.SpanEnvironment):
 		d.Values, d.Known = derived.EnvironmentDomain(ctx, b)
-	case !IsDerived(f):
+	case !IsDerived(f) && !HasRepairedKey(f):
 		d.Values, d.Null, d.Known = b.Domain(f)
 	}
 	return d

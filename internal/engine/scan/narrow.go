@@ -54,7 +54,7 @@ type listSifter interface {
 // ColumnWith is like ColumnOf, but rows whose value lacks a needle may have no value either. The needle may be nil.
 func (r *Scan) ColumnWith(f storage.Field, rows storage.Bitmap, n storage.Needle) (c storage.Column, err error) {
 	b, ok := r.Batch.(listSifter)
-	canSift := ok && n != nil && HasListedTexts(f)
+	canSift := ok && n != nil && HasListedTexts(f) && !HasRepairedKey(f)
 	if !canSift || r.usedRows != nil || r.columns[f] != nil {
 		return r.ColumnOf(f, rows)
 	}
@@ -72,7 +72,7 @@ func HasListedTexts(f storage.Field) bool {
 
 // batchFor returns the batch to read a field from. Most derived fields are computed for all rows, and may be cached.
 func (r *Scan) batchFor(f storage.Field) storage.Batch {
-	if r.usedRows == nil || IsDerived(f) && f != operationField {
+	if r.usedRows == nil || IsDerived(f) && f != operationField || HasRepairedKey(f) {
 		return r.Batch
 	}
 	if r.narrowed == nil {

@@ -153,7 +153,7 @@ func (v *Values) checkMemory() error {
 // without visiting the rows.
 func (v *Values) everyValue(r *scan.Scan, from *scan.Columns, rows storage.Bitmap) (done bool, err error) {
 	b, ok := r.Batch.(storage.Counted)
-	if !ok || rows.Count() < r.Rows || scan.IsDerived(from.Fields[0]) {
+	if !ok || rows.Count() < r.Rows || scan.IsDerived(from.Fields[0]) || scan.HasRepairedKey(from.Fields[0]) {
 		return false, nil
 	}
 	err = r.WhileReading(func() (err error) {
