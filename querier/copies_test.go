@@ -93,6 +93,20 @@ func withCopiesInEveryPlace(t *testing.T, pushes [3][]*oSpan, check func(*testin
 	}
 }
 
+// TestCopiesOutsideRange has a login before the time range, which matches only once its copies are merged.
+func TestCopiesOutsideRange(t *testing.T) {
+	started := oSpan{trace: [16]byte{15: 1}, id: [8]byte{1}, service: "web", name: "login", start: base}
+	ended, action := started, started
+	started.attrs, ended.attrs, ended.end = []oAttr{{"user", "u1"}}, []oAttr{{"method", "key"}}, base+1e9
+	action.id, action.parent, action.name, action.start = [8]byte{2}, started.id, "action", base+600e9
+	withCopiesInEveryPlace(t, [3][]*oSpan{{&started}, {&ended}, {&action}}, func(t *testing.T, q anyQuerier) {
+		req := &traceql.SearchRequest{Query: parse(t, `{ span.user = "u1" && span.method = "key" } >> { }`), Start: base + 300e9, End: base + 900e9, Limit: 10}
+		if found, err := q.SearchTraceQL(t.Context(), tenant.Single, req); err != nil || len(found.Traces) != 1 {
+			t.Errorf("found %+v, %v", found, err)
+		}
+	})
+}
+
 // TestCopyRevealsNoHiddenSpan has a restricted user send copies, in their own namespace, of spans that have none or another.
 func TestCopyRevealsNoHiddenSpan(t *testing.T) {
 	const key = "k8s.namespace.name"

@@ -98,10 +98,10 @@ func (v View) splitOutside(ctx context.Context, b *Batch, within storage.TimeRan
 	return out, ctx.Err()
 }
 
-// keepWithValuesOutside drops the traces whose other sources outside the time range lack the values that a program
-// requires. It reads only the value filters of those sources.
+// keepWithValuesOutside drops the traces whose other sources outside the time range lack all values that a program
+// requires. One is enough, because the copies of a span may have the rest. It reads only the value filters of those sources.
 func (s *Set) keepWithValuesOutside(ctx context.Context, list []split.Trace, program *engine.Program) ([]split.Trace, error) {
-	filter := s.NewValueFilter(program.Wanted())
+	filter := s.NewValueFilter(program.Wanted().AnyValue())
 	if filter == nil {
 		return list, nil
 	}

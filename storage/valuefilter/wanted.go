@@ -136,6 +136,18 @@ func (w *Wanted) simplified() *Wanted {
 // Hashes returns the values that w names, sorted. The caller must not modify them.
 func (w *Wanted) Hashes() []Hash { return w.hashes }
 
+// AnyValue returns an expression that requires only one of the values of w, which may be nil.
+func (w *Wanted) AnyValue() *Wanted {
+	if w == nil {
+		return nil
+	}
+	parts := make([]*Wanted, len(w.hashes))
+	for i, h := range w.hashes {
+		parts[i] = &Wanted{hashes: []Hash{h}, inMaps: w.inMaps}
+	}
+	return Any(parts...)
+}
+
 // InMaps reports whether Match also needs the filter of the values inside maps.
 func (w *Wanted) InMaps() bool { return w.inMaps }
 
