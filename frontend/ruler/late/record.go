@@ -31,9 +31,26 @@ type Record struct {
 // refutation is a value that a series had only for lack of late spans, as a rate has 0 while all jobs are still running.
 // As long as such spans keep arriving, that very value raises no alert.
 type refutation struct {
-	_     struct{} `cbor:",toarray"`
-	Value float64
-	Until time.Time
+	_            struct{} `cbor:",toarray"`
+	Value        float64
+	Since, Until time.Time
+	// Recurs is set once a later tally has refuted the value again. One delayed batch says nothing about the next
+	// evaluations, and must not hold up their alerts.
+	Recurs bool
+}
+
+// minRecurrence is how long after the first refutation another one counts as that of a later tally.
+const minRecurrence = 30 * time.Second
+
+// renewed returns the refutation after one more evaluation has turned out not to have a value.
+func (r refutation) renewed(rule *Rule, value float64, now time.Time) refutation {
+	if r.Value != value || r.isOver(now) {
+		r = refutation{Value: value, Since: now}
+	}
+	r.Recurs = now.Sub(r.Since) >= minRecurrence
+	left := max(0, r.Until.Sub(now))
+	r.Until = now.Add(min(left+rule.Step, max(rule.Reach, rule.Step)))
+	return r
 }
 
 // isOver waits for one more tally, which may renew it.
@@ -158,10 +175,10 @@ func plain(v float64) float64 {
 	return v
 }
 
-// Hushes reports whether late spans have just shown that a series does not really have a value.
+// Hushes reports whether late spans keep showing that a series does not really have a value.
 func (r *Record) Hushes(series uint64, value float64, now time.Time) bool {
-	refuted, ok := r.Refuted[series]
-	return ok && refuted.Value == plain(value) && !refuted.isOver(now)
+	refuted := r.Refuted[series]
+	return refuted.Recurs && refuted.Value == plain(value) && !refuted.isOver(now)
 }
 
 // Held returns for how long a series has been found without a break, if an evaluation finds it too. That is longer than its
@@ -239,8 +256,7 @@ func (r *Record) refute(rule *Rule, evaluations Range, results Results, now time
 		for _, s := range all {
 			for n := max(s.When.First, evaluations.First); n <= min(s.When.Last, evaluations.Last); n++ {
 				if s.Low == s.High && !still[n] {
-					left := max(0, refuted[series].Until.Sub(now))
-					refuted[series] = refutation{Value: s.High, Until: now.Add(min(left+rule.Step, max(rule.Reach, rule.Step)))}
+					refuted[series] = refuted[series].renewed(rule, s.High, now)
 				}
 			}
 		}
