@@ -5,14 +5,15 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/promql"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -26,6 +27,9 @@ import (
 func TestPromQLOfSampledSpans(t *testing.T) {
 	begin := time.Now().Add(-6 * time.Hour).Truncate(time.Hour)
 	spans := rollupstest.RandomSpans(rand.New(rand.NewPCG(testseed.New(t), 0)), begin, 150)
+	for i := range spans {
+		spans[i] = withoutFailedConnection(t, spans[i])
+	}
 	traces, err := trace.AssembleAll(spans...)
 	if err != nil {
 		t.Fatal(err)
@@ -37,8 +41,7 @@ func TestPromQLOfSampledSpans(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		counted := traffic.WithFailedConnections{Calls: rollupstest.Traces(traces), Stored: rollupstest.Traces(traces), Limits: of}
-		bruteForce := promeval.New(promeval.DefaultConfig(), promeval.Options{Source: counted, Limits: of})
+		bruteForce := promeval.New(promeval.DefaultConfig(), promeval.Options{Source: rollupstest.Traces(traces), Limits: of})
 		runFor(t, c, func(addr map[string]string) {
 			for i, half := range [][][]byte{spans[:len(spans)/2], spans[len(spans)/2:]} {
 				if code, answer := send(t, "POST", "http://"+addr["ports.otlp_http"]+"/v1/traces", string(bytes.Join(half, nil)), "Content-Type", "application/x-protobuf"); code != 200 {
@@ -72,6 +75,25 @@ func TestPromQLOfSampledSpans(t *testing.T) {
 			}
 		})
 	}
+}
+
+// withoutFailedConnection lets the one span of a request succeed if it connects. The brute force counts only calls, and
+// TestFailedConnectionsAreFailedCalls has the others.
+func withoutFailedConnection(t *testing.T, request []byte) []byte {
+	td, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
+	if !strings.Contains(s.Name(), "connect") && s.Name() != "dns.lookup" {
+		return request
+	}
+	s.Status().SetCode(ptrace.StatusCodeUnset)
+	request, err = new(ptrace.ProtoMarshaler).MarshalTraces(td)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return request
 }
 
 func sameSeries(got *model.SampleStream, want promql.Series) bool {
