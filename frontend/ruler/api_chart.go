@@ -32,6 +32,8 @@ type chartJSON struct {
 	// Series are the values of an alerting rule before its comparison, those closest to firing first. For an
 	// SLO there is one, the share of good calls in each step.
 	Series []chartSeriesJSON `json:"series"`
+	// Estimate is set if the values are quantiles from histograms.
+	Estimate bool `json:"estimate,omitempty"`
 	// OmittedSeries is the number of further series.
 	OmittedSeries int `json:"omittedSeries,omitempty"`
 	// Threshold is the target of an SLO, or the number with which a rule's query ends its comparison.
@@ -118,6 +120,7 @@ func (e *evaluator) alertChart(ctx context.Context, id tenant.ID, rule *rulefile
 	}
 	slices.SortStableFunc(m, values.closerToFiring)
 	out := &chartJSON{Start: first.UnixMilli(), Step: step.Milliseconds(), Series: []chartSeriesJSON{}, OmittedSeries: max(0, len(m)-maxChartSeries), Threshold: values.threshold}
+	out.Estimate = hasQuantiles(rule.Expr)
 	for _, s := range m[:len(m)-out.OmittedSeries] {
 		series := chartSeriesJSON{Labels: s.Metric.Map(), Values: make([]*float64, points)}
 		delete(series.Labels, model.MetricNameLabel)
@@ -130,6 +133,9 @@ func (e *evaluator) alertChart(ctx context.Context, id tenant.ID, rule *rulefile
 	}
 	if missing.String() != "" {
 		out.Warnings = append(out.Warnings, "the chart is incomplete: "+missing.String())
+	}
+	if omitted := missing.omitted(); omitted != "" {
+		out.Warnings = append(out.Warnings, omitted)
 	}
 	return out, nil
 }

@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -111,14 +112,19 @@ type measuredJSON struct {
 	Op        string  `json:"op"`
 	Threshold float64 `json:"threshold"`
 	Unit      string  `json:"unit,omitempty" enum:"ratio,seconds,rate"`
+	// Estimate is set if the value is a quantile from a histogram.
+	Estimate bool `json:"estimate,omitempty"`
 }
+
+// hasQuantiles reports whether a query in PromQL or TraceQL takes quantiles from histograms.
+var hasQuantiles = regexp.MustCompile(`(\bhistogram_quantile|\|\s*quantile_over_time)\s*\(`).MatchString
 
 // measuredBy returns nil unless the description of the rule's alerts only states their value. rule may be nil.
 func measuredBy(rule *stored.Rule, value float64) *measuredJSON {
 	if rule == nil || rule.Alert == nil || rule.Annotations["description"] != "" || math.IsInf(value, 0) || math.IsNaN(value) {
 		return nil
 	}
-	return &measuredJSON{Value: value, Op: rule.Alert.Op, Threshold: *rule.Alert.Threshold, Unit: rule.Alert.Unit}
+	return &measuredJSON{Value: value, Op: rule.Alert.Op, Threshold: *rule.Alert.Threshold, Unit: rule.Alert.Unit, Estimate: hasQuantiles(rule.Alert.Query)}
 }
 
 func episodeOf(rule, state string, labels map[string]string, search string) episodeJSON {

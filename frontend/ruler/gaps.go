@@ -48,10 +48,14 @@ func recordOmission(ctx context.Context, text string) {
 	}
 }
 
+// omitted describes the omission, or returns "" if there is none.
 func (g *gaps) omitted() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.omission
+	if g.omission == "" {
+		return ""
+	}
+	return "the answer leaves something out: " + g.omission
 }
 
 func (g *gaps) String() string {

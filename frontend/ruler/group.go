@@ -51,7 +51,7 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		ctx, missing := withGaps(withRenameReport(ctx))
 		v, out.err = w.own.of(rule).at(ctx, w.id, rule, at)
 		if omitted := missing.omitted(); omitted != "" {
-			out.omission = errorText(fmt.Errorf("the answer leaves something out: %s", omitted))
+			out.omission = errorText(errors.New(omitted))
 		}
 		switch tooMany := w.checkSeries(rule, len(v)); {
 		case out.err != nil:

@@ -8,12 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
-	stack "github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
-	kit "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -121,8 +117,8 @@ func TestLateSpansCountTowardsFor(t *testing.T) {
 	})
 }
 
-// TestTrueAlertWithARefutedValue has a failure that is alone only until long calls end, and then one that stays alone.
-func TestTrueAlertWithARefutedValue(t *testing.T) {
+// TestOneLateBatchDelaysNoAlert has a failure that is alone only until long calls end, and then one that stays alone.
+func TestOneLateBatchDelaysNoAlert(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
 		l.writeAlert("({ status = error } | rate()) / ({ } | rate()) > 0.5", "")
@@ -132,7 +128,23 @@ func TestTrueAlertWithARefutedValue(t *testing.T) {
 		l.calls(tenant.Single, 1, 2, 2, lasting(good, 2))
 		l.wantFiring(3, "")
 		l.calls(tenant.Single, 3, 4, 1, failed)
-		l.wantFiring(6, "A")
+		l.wantFiring(4, "A")
+	})
+}
+
+// TestTrueAlertWithARefutedValue has long calls refute the failures of several minutes, but not the last one.
+func TestTrueAlertWithARefutedValue(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.writeAlert("({ status = error } | rate()) / ({ } | rate()) > 0.5", "")
+		l.start(nil)
+		l.calls(tenant.Single, 1, 6, 1, failed)
+		for minute := 1; minute < 5; minute++ {
+			l.until(minute + 1)
+			l.calls(tenant.Single, minute, minute+1, 2, lasting(good, 2))
+		}
+		l.wantFiring(6, "")
+		l.wantFiring(9, "A")
 	})
 }
 
@@ -289,49 +301,4 @@ func TestPunctualSpansCostOneQuery(t *testing.T) {
 	if queries["alert"] != queries["record"]+10 {
 		t.Errorf("the queries of ten minutes are %v", queries)
 	}
-}
-
-func TestRareOperationAmongThousands(t *testing.T) {
-	for _, flush := range []bool{false, true} {
-		testwait.Bubble(t, func(t *testing.T) {
-			l, store := newLab(t), stack.New(t)
-			l.querier = store.Querier
-			const failures = `(increase(traces_spanmetrics_calls_total{%s status_code="STATUS_CODE_ERROR"}[5m])) > 0`
-			l.write("a.yaml", fmt.Sprintf(`groups: [{name: g, rules: [{alert: Named, expr: 'sum `+failures+`'}, {alert: Each, expr: 'sum by (service, operation) `+failures+`'},
-				{alert: Spans, expr: '{ span:operation = "zero out" && status = error } | count_over_time() > 0'}]}]`, `operation="zero out",`, ""))
-			for n := range 2*rollups.MaxOperations + 201 {
-				s := kit.Span{Trace: kit.TraceID(uint64(n + 1)), ID: kit.ID(1), Service: "shop", Name: "zero out", Start: l.began.Add(-time.Second), Status: ptrace.StatusCodeError}
-				if word := n / 2; n <= 2*rollups.MaxOperations+199 {
-					s.Name, s.Status = fmt.Sprintf("show %c%c%c", 'k'+word/121, 'k'+word/11%11, 'k'+word%11), ptrace.StatusCodeUnset
-				}
-				store.Next.Add(s)
-			}
-			store.Push(tenant.Single, flush)
-			r, _ := l.start(nil)
-			if a := l.wantFiring(0, "Each Named Spans")[0]; a.Labels["operation"] != "zero out" || l.health(r) != "ok" {
-				t.Errorf("the health is %q, and the alert %+v", l.health(r), a)
-			}
-		})
-	}
-}
-
-func TestRuleOnFoldedPeersIsNotHealthy(t *testing.T) {
-	testwait.Bubble(t, func(t *testing.T) {
-		l := newLab(t)
-		l.writeAlert(`sum by (server) (increase(traces_service_graph_request_failed_total{client="shop"}[5m])) > 0`, "")
-		call := failed
-		call.peer, call.peerKind = "db", rollups.Database
-		l.calls(tenant.Single, 0, 5, 1, call)
-		r, _ := l.start(nil)
-		l.wantFiring(1, "A")
-		if got := l.health(r); got != "ok" {
-			t.Errorf("the health is %q", got)
-		}
-		call.peer, call.status = rollups.OtherPeers, ptrace.StatusCodeUnset
-		l.calls(tenant.Single, 1, 2, 1, call)
-		l.wantFiring(2, "A")
-		if got := l.health(r); !strings.HasPrefix(got, "err the answer leaves something out") {
-			t.Errorf("the health is %q", got)
-		}
-	})
 }

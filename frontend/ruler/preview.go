@@ -47,6 +47,8 @@ type previewJSON struct {
 	Step   int64      `json:"step"`
 	Values []*float64 `json:"values"`
 	Firing []bool     `json:"firing"`
+	// Estimate is set if the values are quantiles from histograms.
+	Estimate bool `json:"estimate,omitempty"`
 	// Calls and BadCalls are the totals of an SLO.
 	Calls    *objective.Number `json:"calls,omitempty"`
 	BadCalls *objective.Number `json:"badCalls,omitempty"`
@@ -124,6 +126,7 @@ func (e *evaluator) preview(ctx context.Context, id tenant.ID, rule storedRule) 
 		return p.previewObjective(rule.objective), nil
 	}
 	out := p.summary(rule.rule.For)
+	out.Estimate = hasQuantiles(rule.rule.Expr)
 	if !slices.ContainsFunc(out.Values, func(v *float64) bool { return v != nil }) {
 		out.Warnings = append(out.Warnings, "the query has no values in this time range: check its names and filters")
 	}
@@ -265,6 +268,9 @@ func (e *evaluator) replayAlert(ctx context.Context, id tenant.ID, rule storedRu
 		return nil, err
 	}
 	p.noteGaps(p.known > 0, missing.String())
+	if omitted := missing.omitted(); omitted != "" {
+		p.warn("%s", omitted)
+	}
 	p.known += skipped
 	return p, nil
 }

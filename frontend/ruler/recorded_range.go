@@ -88,6 +88,7 @@ func (e *evaluator) promQLRange(ctx context.Context, id tenant.ID, rule *rulefil
 		return nil, err
 	}
 	recordGap(ctx, describeGap(&res.Completeness))
+	recordOmission(ctx, res.Omission)
 	m, _ := res.Value.(promql.Matrix)
 	if slices.ContainsFunc(m, func(s promql.Series) bool { return len(s.Histograms) > 0 }) {
 		return nil, errHistogram

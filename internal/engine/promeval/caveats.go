@@ -17,7 +17,7 @@ const EstimatesInfo = "the values are estimates: each sampled span counts for th
 var foldedInfo = fmt.Sprintf("operation=%q is the sum of the rare operations of a service that has more than %d. The counts of that service's other operations are lower bounds. To merge operations that differ by an ID, add limits.metrics.operation_patterns",
 	rollups.OtherOperations, rollups.MaxOperations)
 
-var foldedPeersInfo = fmt.Sprintf("the client or server %q is the sum of the rare peers of a service that has more than %d. The counts of its other peers are lower bounds",
+var foldedPeersInfo = fmt.Sprintf("the client or server %q is the sum of the rare peers of a service that has more than %d. The counts of its other peers are lower bounds, and a rare one may have no series",
 	rollups.OtherPeers, rollups.MaxPeers)
 
 // environmentInfos explains the values of the label environment that no span has.

@@ -255,6 +255,9 @@ func (q *query) request(parts []*part, r run) *rollups.Request {
 		req.Percentiles = req.Percentiles || p.needsFine() && r.purpose != forAlive
 		req.Services, all = append(req.Services, p.services...), all || p.services == nil
 	}
+	if req.Subject == rollups.Edges {
+		req.Services = append(req.Services, rollups.OtherPeers) // see notePeers
+	}
 	slices.Sort(req.Services)
 	if req.Services = slices.Compact(req.Services); all {
 		req.Services = nil
@@ -274,9 +277,6 @@ func (q *query) take(ctx context.Context, p *part, r run, a *rollups.Answer) err
 		s := &a.Series[i]
 		if s.Operation == rollups.OtherOperations && p.by&rollups.ByOperation != 0 { // also if it does not match: it may hide what does
 			q.caveats.addOmission(foldedInfo)
-		}
-		if p.mayLackPeers(&s.Key) {
-			q.caveats.addOmission(foldedPeersInfo)
 		}
 		if info := environmentInfos[s.Environment]; info != "" && p.by&rollups.ByEnvironment != 0 {
 			q.caveats.addOmission(info)
@@ -319,15 +319,8 @@ func (q *query) take(ctx context.Context, p *part, r run, a *rollups.Answer) err
 		}
 	}
 	q.noteSampling(sampled)
+	p.notePeers(a.Series)
 	return nil
-}
-
-// mayLackPeers reports whether a key has folded peers that the part tells apart. If it names only that end, the key belongs
-// to a service of that name, which is not folded.
-func (p *part) mayLackPeers(k *rollups.Key) bool {
-	namesClient, namesServer := onlyValues(p.matchers, "client") != nil, onlyValues(p.matchers, "server") != nil
-	return k.Server.Name == rollups.OtherPeers && p.by&rollups.ByServer != 0 && (namesClient || !namesServer) ||
-		k.Client.Name == rollups.OtherPeers && p.by&rollups.ByClient != 0 && (namesServer || !namesClient)
 }
 
 func (q *query) noteSampling(sampled bool) {
@@ -344,6 +337,9 @@ func (q *query) finish(ctx context.Context, s *selection) error {
 			return err
 		}
 		q.noteInterpolation(p)
+		if p.mayLackPeers() {
+			q.caveats.addOmission(foldedPeersInfo)
+		}
 		for key, t := range p.tables {
 			t.finish()
 			if len(s.parts) == 1 || !s.function.isCall() {

@@ -68,6 +68,7 @@ type part struct {
 
 	tables      map[string]*table // by labels
 	heldSamples int               // the most that the sweeps of the tables have held
+	ends        [len(edgeEnds)]seenNodes
 }
 
 func (q *query) newSelection(matchers []*labels.Matcher, keep func(string) bool) *selection {
