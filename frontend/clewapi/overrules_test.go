@@ -4,8 +4,12 @@ import (
 	"fmt"
 	"testing"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
 	"github.com/clewtrace/clew/frontend/analysis/breakdown"
 	"github.com/clewtrace/clew/frontend/analysis/llm"
+	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend/analysis/statements"
 	"github.com/clewtrace/clew/frontend/analysis/tracediff"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
@@ -45,6 +49,16 @@ func TestOneOutcomeOnAllPages(t *testing.T) {
 		want("Errors", askRoles[errorsAnswer](l, "errors").Spans, c.failed)
 		want("refusals on Errors", askRoles[errorsAnswer](l, "errors", "outcome", "refused").Spans, c.refused)
 
+		if overruled := askRoles[totalsAnswer](l, "totals").Overruled; c.rules == nil {
+			l.want("the condition without rules", overruled, "")
+		} else {
+			want("the condition for Explore", askRoles[spansAnswer](l, "spans", "q", filterOf(overruled)).StoredSpans, c.failed)
+			want("its negation", askRoles[spansAnswer](l, "spans", "q", filterOf("!("+overruled+")")).StoredSpans, 14-c.failed)
+		}
+		requests := askRoles[statements.Answer](l, "statements", "name", "models.example").Statements[0]
+		want("the requests to a dependency", requests.Now.Errors, c.failed)
+		want("the spans behind them", askRoles[spansAnswer](l, "spans", "dependency", "models.example", "dependencyKind", "external", "statement", requests.ID, "failed", "true").StoredSpans, c.failed)
+
 		perRequest := 0.0
 		for _, n := range askRoles[breakdown.Answer](l, "breakdown", "service", "web").Nodes {
 			perRequest += n.Selection.Errors
@@ -62,6 +76,32 @@ func TestOneOutcomeOnAllPages(t *testing.T) {
 		want("trace B", diff.B.Errors, c.in500)
 		typical := askRoles[struct{ Typical tracediff.Typical }](l, "compare", "a", fmt.Sprintf("%x", with429[:]), "span", "2")
 		want("the typical calls", typical.Typical.Calls, c.ok)
+	}
+}
+
+// Of five messages, the consumer fails on two.
+func TestConsumersOfAQueueFollowTheRules(t *testing.T) {
+	l := newRolesLab(t)
+	queue := spans.Attributes{"messaging.system": "kafka", "messaging.destination.name": "jobs"}
+	for i := range 5 {
+		l.chain(i, false, spans.Span{Service: "web", Name: "send jobs", Kind: ptrace.SpanKindProducer, Attributes: queue},
+			spans.Span{Service: "worker", Name: "process jobs", Kind: ptrace.SpanKindConsumer, Attributes: queue, Status: spans.ErrorIf(i < 2)})
+	}
+	l.Push("shop", true)
+	for rule, want := range map[string]string{"web | * | failed => ok": "2", "worker | process jobs | failed => refused": "0", "worker | * | ok => failed": "5"} {
+		l.configure(nil, []string{rule})
+		got := askRoles[struct {
+			statements.Answer
+			Consumers []servicemap.Neighbour
+		}](l, "statements", "name", "jobs")
+		l.want(rule+": the consumer", got.Consumers[0].Now.Errors, want)
+		l.want(rule+": its lag", got.Lag.Consumers[0].Now.Errors, want)
+		var errors uint64
+		for _, s := range got.Statements {
+			errors += s.Now.Errors
+			l.follow(s.Now.Calls, s.Now.Errors, "dependency", "jobs", "dependencyKind", "queue", "side", "both", "statement", s.ID)
+		}
+		l.want(rule+": the operations", errors, want)
 	}
 }
 

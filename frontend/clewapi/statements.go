@@ -114,6 +114,10 @@ func (a *api) statements(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
+	req.Overrules, err = out.reader.Overrules(ctx, t)
+	if err := out.unlessRefused(err, traffic.LacksOverrules); err != nil {
+		return nil, err
+	}
 	if out.Answer, err = statements.Find(ctx, a.q, t, req); err != nil {
 		return nil, err
 	}

@@ -124,10 +124,13 @@ func wordParam(v url.Values, name string) string {
 
 // callOutcomeAt returns the condition that edges count the call that a span makes with the subject's outcome. caller may be nil.
 func (s subject) callOutcomeAt(caller *traffic.Profile) string {
-	if caller == nil {
-		return spanfilter.HasCallOutcome(s.outcome)
+	switch {
+	case caller != nil:
+		return caller.CallOutcome(s.outcome)
+	case s.overrules != nil:
+		return s.overrules.CallOutcome(s.outcome)
 	}
-	return caller.CallOutcome(s.outcome)
+	return spanfilter.HasCallOutcome(s.outcome)
 }
 
 // findService sets the service, the reader and the window of a subject that has its role and its outcome.

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -48,12 +49,26 @@ type totalsAnswer struct {
 	SampledSpans float64 `json:"sampledSpans"`
 	// ByOutcome is set if a query must test span:outcome to find the errors, because the status of some spans says otherwise.
 	ByOutcome bool `json:"byOutcome,omitempty"`
+	// Overruled is the TraceQL condition for the failed spans, if limits.metrics.outcomes changes the outcome of some.
+	Overruled string `json:"overruled,omitempty"`
 }
 
 // totals counts the spans of a time range from rollups. Pages use it to learn whether their TraceQL queries
-// need weights, or the outcome instead of the status.
+// need weights, and how they find the failed spans.
 func (a *api) totals(r *http.Request, t tenant.ID) (answerer, error) {
-	return a.totalsOf(r.Context(), t, r.URL.Query())
+	out, err := a.totalsOf(r.Context(), t, r.URL.Query())
+	if err != nil {
+		return nil, err
+	}
+	w, _, err := a.window(r.URL.Query(), t, a.fe.MaxRollupRange(t))
+	if err != nil {
+		return nil, err
+	}
+	overrules, err := a.newReader(t, w).Overrules(r.Context(), t)
+	if !overrules.IsEmpty() {
+		out.Overruled = overrules.Outcome(derived.OutcomeFailed)
+	}
+	return out, out.unlessRefused(err, traffic.LacksOverrules)
 }
 
 func (a *api) totalsOf(ctx context.Context, t tenant.ID, v url.Values) (*totalsAnswer, error) {

@@ -70,11 +70,14 @@ const (
 
 // callQuery returns the query for the calls in a sample, and optionally for the entry spans above them.
 func (f *finder) callQuery(where string, s sample, withEntries bool) string {
-	selected := "{ " + s.narrow(where, hasFailed) + " }"
+	selected := "{ " + s.narrow(where, f.hasFailed()) + " }"
 	if f.Node.Kind == rollups.External {
-		selected = traffic.Unanswered("{ " + traffic.And(s.narrow(where, hasFailed), traffic.ExceptProbes) + " }")
+		selected = traffic.Unanswered("{ " + traffic.And(s.narrow(where, f.hasFailed()), traffic.ExceptProbes) + " }")
 	}
 	list := "kind, status, span:weight, span:operation, " + textFields(f.Node.Kind) + ", " + spanfilter.CallOutcome
+	if !f.Overrules.IsEmpty() {
+		list += ", " + spans.OutcomeFields
+	}
 	if f.waits.needClass() {
 		list += ", span:class"
 	}
@@ -85,12 +88,15 @@ func (f *finder) callQuery(where string, s sample, withEntries bool) string {
 	return fmt.Sprintf("%s | select(%s, %s)", selected, list, serviceFields)
 }
 
-// hasFailed is the condition for the calls that count as failed on their edges.
-var hasFailed = spanfilter.HasCallOutcome(derived.OutcomeFailed)
+// hasFailed returns the condition for the calls that count as failed on their edges.
+func (f *finder) hasFailed() string { return f.Overrules.CallOutcome(derived.OutcomeFailed) }
 
 // failed is hasFailed for a span of callQuery.
-func failed(s *spans.Span) bool {
+func (f *finder) failed(s *spans.Span) bool {
 	outcome := derived.Outcome(s.AsText(spanfilter.CallOutcome))
+	if !f.Overrules.IsEmpty() {
+		outcome = f.Overrules.OfCall(outcome, cmp.Or(s.Service, trace.UnknownService), s.Operation, s.Outcome(), s.Code())
+	}
 	return outcome == derived.OutcomeFailed || outcome == "" && s.Status == ptrace.StatusCodeError
 }
 
@@ -183,7 +189,7 @@ func (f *finder) addCalls(c *calls, t *traceql.TraceMatch, matches []traceql.Spa
 			above = append(above, s)
 			continue
 		}
-		o := call{trace: t.ID, span: s.ID, start: s.Start, duration: max(s.End, s.Start) - s.Start, weight: s.Weight * max(t.OneIn, 1), failed: failed(s)}
+		o := call{trace: t.ID, span: s.ID, start: s.Start, duration: max(s.End, s.Start) - s.Start, weight: s.Weight * max(t.OneIn, 1), failed: f.failed(s)}
 		if !period.has(o.start) || !c.has(&o) {
 			continue
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/trace"
@@ -146,10 +147,14 @@ func storedCalls(edge *rollups.Series) float64 {
 // the consumers that name the queue.
 func (f *finder) readMessages(ctx context.Context, d *deliveries, period Period, conditions []string) (stopped string, err error) {
 	d.list = nil
+	outcomeFields := spans.OutcomeFields
+	if !f.Overrules.IsEmpty() {
+		outcomeFields += ", span:operation"
+	}
 	for i, where := range conditions {
 		why, err := f.run(ctx, search{within: period, query: func() string {
 			return fmt.Sprintf(`{ %s && (((parent.span:kind = producer || parent.span:kind = client) && %s) || %s) } | by(%s) | select(link:traceID, span:weight, %s, %s)`,
-				where, d.Condition("span:parentID"), d.Condition("link:spanID"), spanfilter.Receives(), spans.OutcomeFields, serviceFields)
+				where, d.Condition("span:parentID"), d.Condition("link:spanID"), spanfilter.Receives(), outcomeFields, serviceFields)
 		}, visit: func(page []traceql.TraceMatch) bool {
 			for k := range page {
 				f.addDeliveries(d, &page[k], i == 0)
@@ -179,8 +184,9 @@ func (f *finder) addDeliveries(d *deliveries, t *traceql.TraceMatch, named bool)
 			if d.services[service] == nil {
 				d.services[service] = &endpoint{service: service}
 			}
+			outcome := f.Overrules.Of(cmp.Or(s.Service, trace.UnknownService), s.Operation, s.Outcome(), s.Code())
 			o := delivery{arrived: s.Start, named: named, received: received, trace: t.ID, span: s.ID, start: s.Start,
-				weight: s.Weight, endpoint: d.services[service], failed: s.Failed()}
+				weight: s.Weight, endpoint: d.services[service], failed: outcome == derived.OutcomeFailed}
 			if received { // a poll can begin long before the message is sent
 				o.arrived = max(s.End, s.Start)
 			}
@@ -242,7 +248,7 @@ func (f *finder) findSenders(ctx context.Context, d *deliveries, period Period) 
 		if len(wanted) == 0 {
 			break
 		}
-		where = sample{Level: d.Level}.narrow(where, hasFailed)
+		where = sample{Level: d.Level}.narrow(where, f.hasFailed())
 		if len(wanted) <= maxListedIDs {
 			var prefixes []string
 			for m := range wanted {

@@ -125,7 +125,7 @@ func (f *finder) findStageExamples(ctx context.Context) error {
 	for _, s := range f.out.Stages[:min(len(f.out.Stages), maxStagesWithExamples)] {
 		wanted := [][2]string{{"slow", fmt.Sprintf("duration >= %.0fns", s.Now.P99*0.97e9)}} // percentiles are within 2 %
 		if s.Now.Errors > 0 {
-			wanted = append(wanted, [2]string{"failed", derived.OutcomeCondition(derived.OutcomeFailed)})
+			wanted = append(wanted, [2]string{"failed", f.Overrules.Outcome(derived.OutcomeFailed)})
 		}
 		for _, w := range wanted {
 			take := func(page []traceql.TraceMatch) bool {

@@ -51,6 +51,8 @@ type Request struct {
 	// Namespaces tells which service names are ambiguous.
 	Namespaces traffic.Namespaces
 	Rules      *derived.Rules
+	// Overrules says which spans count with another outcome than their own.
+	Overrules traffic.Overrules
 	// Limit is the number of statements to list. Lines asks for the values of charts.
 	Limit int
 	Lines bool

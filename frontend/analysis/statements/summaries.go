@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/callsample"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -59,7 +60,12 @@ func (f *finder) addSampled(c *calls, list []*callsample.Call, current bool) {
 	stored := 0.0
 	for _, s := range list {
 		facts := &s.Facts
-		o := call{trace: s.Trace, span: s.Span, start: s.Start, duration: s.Duration, weight: s.Weight, failed: s.Failed, summarized: true}
+		own := derived.OutcomeOK // a summary has no code, and neither do the calls of most databases
+		if s.Failed {
+			own = derived.OutcomeFailed
+		}
+		failed := f.Overrules.Of(s.Service, s.Operation, own, 0) == derived.OutcomeFailed
+		o := call{trace: s.Trace, span: s.Span, start: s.Start, duration: s.Duration, weight: s.Weight, failed: failed, summarized: true}
 		o.statement = c.texts.ofSource(source{facts[0], facts[1], facts[2], facts[3], facts[4], facts[5], facts[6], s.Operation})
 		o.waits = f.waits.has(s.Service, s.Operation, "")
 		if current {

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/trace"
@@ -246,6 +247,28 @@ func (o Overrules) Correct(condition string, outcome derived.Outcome) string {
 // Outcome returns the condition for all spans that count with an outcome.
 func (o Overrules) Outcome(outcome derived.Outcome) string {
 	return Either(o.Correct(derived.OutcomeCondition(outcome), outcome), o.UnansweredTo(outcome))
+}
+
+// OfCall returns the outcome of the call that a span makes or answers, given its span:callOutcome and what Of takes. A
+// rule changes it only if the span's own outcome has decided it.
+func (o Overrules) OfCall(call derived.Outcome, service, operation string, own derived.Outcome, code derived.Code) derived.Outcome {
+	if call != own {
+		return call
+	}
+	return o.Of(service, operation, own, code)
+}
+
+// CallOutcome returns the condition for the spans for which OfCall returns an outcome.
+func (o Overrules) CallOutcome(outcome derived.Outcome) string {
+	const decides = spanfilter.CallOutcome + " = span:outcome"
+	condition := spanfilter.HasCallOutcome(outcome)
+	if gained := o.To(outcome); gained != "" {
+		condition = Either(condition, And(decides, gained))
+	}
+	if lost := o.NotTo(outcome); lost != "" {
+		condition = And(condition, not(And(decides, lost)))
+	}
+	return condition
 }
 
 // Either joins two conditions, of which the second may be empty.

@@ -3258,6 +3258,8 @@ export interface components {
         RulerChart: {
             /** @description `budgetLeft` is the share of the error budget of an SLO's current window that was left after each step. */
             budgetLeft?: number[];
+            /** @description `estimate` is set if the values are quantiles from histograms. */
+            estimate?: boolean;
             /**
              * Format: int64
              * @description `omittedSeries` is the number of further series.
@@ -3394,6 +3396,8 @@ export interface components {
         };
         /** @description `RulerMeasured` is the latest value of an alert, with the condition that it meets. */
         RulerMeasured: {
+            /** @description `estimate` is set if the value is a quantile from a histogram. */
+            estimate?: boolean;
             op: string;
             /** Format: double */
             threshold: number;
@@ -3474,6 +3478,8 @@ export interface components {
             count: number;
             /** Format: int64 */
             end: number;
+            /** @description `estimate` is set if the values are quantiles from histograms. */
+            estimate?: boolean;
             firing: boolean[];
             /**
              * Format: double
@@ -4226,6 +4232,8 @@ export interface components {
             incomplete?: string;
             /** @description `lacks` has the same as `incomplete`, with a kind for each entry. */
             lacks?: components["schemas"]["FindingsLack"][];
+            /** @description `overruled` is the TraceQL condition for the failed spans, if limits.metrics.outcomes changes the outcome of some. */
+            overruled?: string;
             /**
              * Format: double
              * @description `sampledSpans` is the number of stored spans whose weight is above 1.
