@@ -262,6 +262,14 @@ test('any range is counted exactly, up to now, and a chart has the slowest group
   await page.getByText('No matching span in this time range has a number in span.customer.').waitFor();
 });
 
+test('a browser whose clock is behind counts the newest spans too', async (t) => {
+  const page = await open(t, { q: '{ name = "newest" }' });
+  await clew.push({ resourceSpans: [...labTrace(1, 'newest', 5, 0), ...labTrace(1, 'newest', 5, 11 * 60e3), ...labTrace(1, 'newest', 5, 16 * 60e3)] });
+  await page.clock.setSystemTime(Date.now() - 3600e3);
+  await page.goto(address({ q: '{ name = "newest" }', lookback: '15m' }));
+  await counted(page, /^2 spans/);
+});
+
 test('nothing, then live; failed, loading, incomplete', async (t) => {
   const page = await open(t, { q: '{ name = "fresh" }' }, {}, /status of 503/);
   await page.getByText('No span matches.').waitFor();

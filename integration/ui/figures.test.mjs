@@ -1,7 +1,7 @@
 // The figures of the pages against brute force over the spans that were sent. CLEW_SEED draws other spans and ranges.
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
-import { newPage, startBrowser } from './lib/browser.mjs';
+import { newPage, startBrowser, stopClock } from './lib/browser.mjs';
 import { startClew } from './lib/clew.mjs';
 import { day, draw, hour, minute, otlpOf, second, server } from './lib/drawn.mjs';
 import { assertDuration, assertNumber, assertShare, settled, tableOf, textOf } from './lib/shown.mjs';
@@ -20,7 +20,7 @@ before(async () => {
   [clew, browser] = await Promise.all([startClew({ 'ruler.query_offset': '0s' }), startBrowser()]);
   ({ page, complaints } = await newPage(browser, clew.ui, { timezoneId: 'UTC' }));
   // Relative ranges end at the same moment however long the tests take, and no page refreshes while it is read.
-  await page.clock.setFixedTime(now);
+  await stopClock(page, now);
 });
 afterEach(() => assert.deepEqual(complaints.splice(0), []));
 after(() => Promise.all([browser?.close(), clew?.stop()]));

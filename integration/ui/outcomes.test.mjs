@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { axe } from './lib/axe.mjs';
+import { startClew } from './lib/clew.mjs';
 import { fixture } from './lib/fixture.mjs';
 import { spans, traceID } from './lib/fleet.mjs';
+import { settled, tableOf, textOf } from './lib/shown.mjs';
 
 // As in the recordings: Django gives a 404 the error status, and Micrometer has a 500 only in an attribute of its own.
 const django = (code) => ({ 'http.method': 'GET', 'http.route': '/books/{id}', 'http.status_code': code });
@@ -106,6 +108,39 @@ test('the trace page and Explore go by the outcome, not by the status', async ()
   assert.equal(await f.page.locator('.mark.error').count(), 1);
   await f.open('/explore?q={ resource.service.name = "library" }');
   await f.page.locator('a[data-count="2"]').first().waitFor();
+});
+
+test('Explore follows the outcomes that the tenant has set', async (t) => {
+  const clew = await startClew({ 'limits.metrics.outcomes': '["library | * | 404 => failed", "library | * | 500 => ok"]' });
+  t.after(() => clew.stop());
+  const all = spans();
+  const at = Date.now() - 20 * 60e3;
+  for (const [i, code] of [200, 404, 404, 404, 429, 500].entries()) {
+    all.add({ service: 'library', trace: traceID('d', i), name: 'GET /books/{id}', at: at + i, took: code, tags: django(code), error: code === 200 ? undefined : 'no' });
+  }
+  all.add({ service: 'rooms', trace: traceID('e', 0), name: 'GET /books/{id}', at: at + 9, took: 501, tags: django(500), error: 'no' });
+  all.add({ service: 'rooms', trace: traceID('e', 1), name: 'tidy', kind: 1, at: at + 10, took: 7 });
+  await clew.push(all.otlp());
+
+  await f.open('/explore?by=resource.service.name', {}, clew.ui);
+  await settled(f.page, '.explore-groups table');
+  assert.match(await textOf(f.page.locator('.explore-heat .panel-head')), /8 spans.* 4 failed/);
+  const groups = await tableOf(f.page.locator('.explore-groups table'));
+  assert.deepEqual([groups.library.Spans, groups.library.Errors, groups.rooms.Spans, groups.rooms.Errors], ['6', '50 % · 3', '2', '50 % · 1']);
+  const durations = (rows) => rows.locator('td:nth-child(2)').allInnerTexts().then((texts) => texts.map((text) => parseInt(text, 10)));
+  const listed = f.page.locator('.explore-matches tbody tr');
+  assert.deepEqual(await durations(listed.filter({ has: f.page.locator('.match-failed') })), [501, 404, 404, 404]);
+
+  await f.page.getByRole('button', { name: 'Failed spans' }).click();
+  await f.page.getByText('Selected: failed').waitFor();
+  await settled(f.page, '.explore-matches tbody');
+  assert.deepEqual(await durations(listed), [501, 404, 404, 404]);
+
+  await f.page.getByLabel('Measure').selectOption('errors');
+  await settled(f.page, '.explore-metrics table');
+  assert.equal(await f.page.getByLabel('Measure').inputValue(), 'errors');
+  assert.equal((await tableOf(f.page.locator('.explore-metrics table'))).library.Highest, '50 %');
+  await f.leave();
 });
 
 test('the trace page says so if it lacks the outcomes', async () => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, afterEach, before, test } from 'node:test';
 import { axe } from './lib/axe.mjs';
-import { newPage, startBrowser } from './lib/browser.mjs';
+import { newPage, startBrowser, stopClock } from './lib/browser.mjs';
 import { basePath, startClew } from './lib/clew.mjs';
 import { spans, traceID } from './lib/fleet.mjs';
 import { random } from './lib/traces.mjs';
@@ -56,7 +56,7 @@ before(async () => {
   browser = await startBrowser();
   ({ page, complaints } = await newPage(browser, clew.ui));
   // Every page then asks about the same minutes, however long the test takes.
-  await page.clock.setFixedTime(began);
+  await stopClock(page, began);
   await until('the incident has alerted', async () => (await api('incidents?firing=true')).incidents.some((i) => i.delivery.sent));
 });
 

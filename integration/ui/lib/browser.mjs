@@ -41,3 +41,14 @@ export async function newPage(browser, origin, options = {}) {
   });
   return { page, complaints, close: () => context.close() };
 }
+
+/** Stops the clock of a page at a time. The app would follow the server's clock, so it no longer sees that. */
+export async function stopClock(page, at) {
+  await page.clock.setFixedTime(at);
+  await page.addInitScript(() => {
+    const { get } = Headers.prototype;
+    Headers.prototype.get = function (name) {
+      return name === 'Date' ? null : get.call(this, name);
+    };
+  });
+}

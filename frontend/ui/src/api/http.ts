@@ -1,4 +1,5 @@
 import { tenantHeaders } from '../state/login';
+import { catchUp } from '../state/range';
 import { apiURL, currentEnvironment } from '../state/router';
 import { endSession } from '../state/session';
 import { createStore } from '../state/store';
@@ -49,6 +50,7 @@ async function request(route: string, params: Record<string, string> | string[][
   let body: string;
   try {
     res = await fetch(url, { ...init, headers: { ...init.headers, ...tenantHeaders } });
+    catchUp(res.headers.get('Date'));
     body = await res.text();
   } catch (err) {
     if (init.signal?.aborted) throw err;

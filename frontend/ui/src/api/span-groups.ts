@@ -1,6 +1,6 @@
 import type { Answer } from './http';
-import { getSeries, getTotals, labelText, lacksOf } from './span-metrics';
-import { failureLabel, weighted, type Counting } from './totals';
+import { getByFailure, getTotals, labelText, lacksOf } from './span-metrics';
+import { weighted, type Counting } from './totals';
 import type { Columns } from '../model/columns';
 import { sum } from '../model/heatmap';
 import { textAmong, valueText, type Series, type WireValue } from '../model/series';
@@ -55,14 +55,12 @@ export async function getGroups(spans: string, field: string, c: Columns, counti
   const values = [...found.filter((v) => !same(v, nil)), ...(found.some((v) => same(v, nil)) ? [nil, undefined] : [])];
   const more = found.length > mostGroups;
   const theirs = more ? narrow(spans, spanset(values.map((v) => `(${conditionOf(field, v)})`).join(' || '))) : spans;
-  const failure = failureLabel(counting);
-  const isByFailure = field === failure.key || field === `span:${failure.key}`;
   const [counts, quantiles] = await Promise.all([
-    getSeries(weighted(`${theirs} | count_over_time() by (${field}${isByFailure ? '' : `, ${failure.key}`})`, counting), c, signal),
+    getByFailure(theirs, 'count_over_time()', [field], c, counting, signal),
     getTotals(weighted(`${theirs} | quantile_over_time(duration, .5, .95) by (${field})`, counting), c, signal),
   ]);
   const groups = values.map((v): Group => {
-    const isOwn = (s: Series): boolean => same(isByFailure || s.labels.length > 1 ? s.labels[0].value : undefined, v);
+    const isOwn = (s: Series): boolean => same(!counts.value.hasMoreLabels || s.labels.length > 1 ? s.labels[0].value : undefined, v);
     const own = counts.value.series.filter(isOwn);
     const quantile = (p: string): number | null => {
       const fitting = quantiles.value.series.filter((s) => same(s.labels[0].value, v ?? nil) && labelText(s.labels.slice(1), 'p') === p);
@@ -70,7 +68,7 @@ export async function getGroups(spans: string, field: string, c: Columns, counti
     };
     return {
       value: v ? textAmong(v, found) : null, condition: conditionOf(field, v), p50: quantile('0.5'), p95: quantile('0.95'),
-      spans: total(own), failed: total(own.filter((s) => labelText(s.labels, failure.key) === failure.value)),
+      spans: total(own), failed: total(own.filter((s) => s.failed)),
       line: Array.from({ length: c.count }, (_, i) => sum(own.map((s) => s.values[i] ?? 0))),
     };
   }).filter((g) => g.spans > 0).sort((a, b) => b.spans - a.spans).slice(0, mostGroups);

@@ -6,6 +6,8 @@ import { apiURL } from '../state/router';
 import { sum } from '../model/heatmap';
 import type { Label } from '../model/series';
 import { rangeParams } from '../model/time-range';
+import { spanset } from '../model/traceql';
+import { narrow } from '../model/traceql-query';
 import { readSyntaxError, type QuerySyntaxError } from '../model/traceql-tokens';
 
 /** A trace, with the first of its spans that a query selects. */
@@ -41,6 +43,15 @@ export async function getMatches(spans: string, tail: string, time: { from: numb
   const q = `${spans} | select(resource.service.name, span:outcome, statusMessage) ${tail}`;
   const a = await getJSON<{ traces?: Wire[] }>('tempo/api/search', { q, ...rangeParams(time), limit: String(limit), spss: '1' }, signal);
   return { ...a, value: (a.value.traces ?? []).flatMap(match) };
+}
+
+/** Marks the matches of a query as failed that meet a condition, instead of those whose own outcome says so. */
+export async function withFailures(found: Answer<Match[]>, spans: string, tail: string, failures: string, signal: AbortSignal): Promise<Answer<Match[]>> {
+  const starts = found.value.map((m) => m.start);
+  const among = narrow(spans, spanset(`span:id =~ "${found.value.map((m) => m.spanId).join('|')}"`, failures));
+  const failed = await getMatches(among, tail, { from: Math.min(...starts), to: Math.max(...starts) + 1 }, starts.length, signal);
+  const value = found.value.map((m) => ({ ...m, failed: failed.value.some((f) => f.traceId === m.traceId && f.spanId === m.spanId) }));
+  return { value, incomplete: found.incomplete ?? failed.incomplete };
 }
 
 function match(t: Wire): Match[] {

@@ -1,9 +1,11 @@
 // TraceQL metrics queries through the Tempo API.
 import { getJSON, type Answer } from './http';
-import { failureLabel, weighted, type Counting } from './totals';
+import { failuresIn, weighted, type Counting } from './totals';
 import { instantParams, partsOf, type Columns, type Part } from '../model/columns';
 import { heatOf, sum, type Bucket, type Heat } from '../model/heatmap';
 import { joinSeries, valueText, type Label, type Series } from '../model/series';
+import { spanset } from '../model/traceql';
+import { narrow } from '../model/traceql-query';
 
 interface Wire {
   series?: { labels?: Label[]; value?: number | string; samples?: { timestampMs?: string; value?: number | string }[] }[];
@@ -64,25 +66,42 @@ export function lacksOf(all: Answer<Metrics>[]): { cut: string; incomplete: Answ
   return { cut: all.find((a) => a.value.cut)?.value.cut ?? '', incomplete: lacks.find((l) => l.estimated !== 'only') ?? lacks[0] ?? null };
 }
 
+export interface ByFailure extends Metrics {
+  series: (Series & { failed: boolean })[];
+  /** Whether the series have a last label beside those that were asked for. */
+  hasMoreLabels: boolean;
+}
+
+/** Applies a metrics function that counts, and keeps the failed spans in series of their own. */
+export async function getByFailure(spans: string, call: string, by: string[], c: Columns, how: Counting, signal: AbortSignal): Promise<Answer<ByFailure>> {
+  const [key, value] = how.byOutcome ? ['span:outcome', 'failed'] : ['status', 'error'];
+  const hasMoreLabels = !by.some((field) => field === key || field === `span:${key}`);
+  const fields = hasMoreLabels ? [...by, key] : by;
+  const parts = how.overruled ? [how.overruled, `!(${how.overruled})`].map((condition) => narrow(spans, spanset(condition))) : [spans];
+  const answers = await Promise.all(parts.map((part) => getSeries(weighted(`${part} | ${call} by (${fields.join(', ')})`, how), c, signal)));
+  const series = answers.flatMap((a, part) => a.value.series.map((s) => ({ ...s, failed: how.overruled ? part === 0 : labelText(s.labels, key) === value })));
+  const { cut, incomplete } = lacksOf(answers);
+  return { value: { series, hasMoreLabels, cut }, incomplete };
+}
+
 export interface HeatAnswer {
   heat: Heat;
   cut: string;
   /** The number of stored spans, if weights have changed the counts. */
   estimatedFrom?: number;
-  /** See Counting. */
-  byOutcome: boolean;
+  /** The condition for the spans that it counts as failed. */
+  failures: string;
 }
 
 export async function getHeat(spans: string, c: Columns, counting: Promise<Counting>, signal: AbortSignal): Promise<Answer<HeatAnswer>> {
   const how = await counting;
-  const { key, value } = failureLabel(how);
-  const query = `${spans} | histogram_over_time(duration) by (${key})`;
-  const [stored, estimate] = await Promise.all([getSeries(query, c, signal), how.sampled === false ? null : getSeries(weighted(query, how), c, signal)]);
-  const bucketsOf = (a: Answer<Metrics>): Bucket[] => a.value.series.map((s) => ({
-    upTo: Number(labelText(s.labels, '__bucket')), failed: labelText(s.labels, key) === value, counts: s.values.map((n) => n ?? 0),
+  const histograms = (sampled: boolean) => getByFailure(spans, 'histogram_over_time(duration)', [], c, { ...how, sampled }, signal);
+  const [stored, estimate] = await Promise.all([histograms(false), how.sampled === false ? null : histograms(true)]);
+  const bucketsOf = (a: Answer<ByFailure>): Bucket[] => a.value.series.map((s) => ({
+    upTo: Number(labelText(s.labels, '__bucket')), failed: s.failed, counts: s.values.map((n) => n ?? 0),
   }));
   const heat = heatOf(c, bucketsOf(estimate ?? stored));
   const storedSpans = sum(bucketsOf(stored).map((b) => sum(b.counts)));
   const { cut, incomplete } = lacksOf([stored, estimate ?? stored]);
-  return { value: { heat, cut, estimatedFrom: heat.total > storedSpans ? storedSpans : undefined, byOutcome: how.byOutcome }, incomplete };
+  return { value: { heat, cut, estimatedFrom: heat.total > storedSpans ? storedSpans : undefined, failures: failuresIn(how) }, incomplete };
 }

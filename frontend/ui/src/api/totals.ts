@@ -1,5 +1,6 @@
 import type * as api from '../model/schema';
 import { rangeParams } from '../model/time-range';
+import { failedCondition } from '../model/traceql';
 import { getJSON } from './http';
 
 /** What the TraceQL queries of a time range need in order to count as the other pages do. */
@@ -8,6 +9,8 @@ export interface Counting {
   sampled?: boolean;
   /** The status of some spans does not say whether they have failed. */
   byOutcome: boolean;
+  /** The condition for failed spans, if the tenant's rules change the outcomes of some. No field tells them apart then. */
+  overruled?: string;
 }
 
 /** Asks the rollups, which costs far less than always running the additional queries. If that fails, they are
@@ -15,7 +18,7 @@ export interface Counting {
 export async function getCounting(range: { from: number; to: number }): Promise<Counting> {
   try {
     const { value } = await getJSON<api.TotalsResponse>('api/clew/totals', rangeParams(range));
-    return { sampled: value.sampledSpans > 0, byOutcome: Boolean(value.byOutcome) };
+    return { sampled: value.sampledSpans > 0, byOutcome: Boolean(value.byOutcome), overruled: value.overruled };
   } catch {
     return { byOutcome: true };
   }
@@ -24,6 +27,5 @@ export async function getCounting(range: { from: number; to: number }): Promise<
 /** Adds the hint that weighs sampled spans to a metrics query, unless there are none. */
 export const weighted = (query: string, c: Pick<Counting, 'sampled'>): string => (c.sampled === false ? query : `${query} with (extrapolate=true)`);
 
-/** Returns the field to group by in order to tell failed spans from others, and the value that those have. */
-export const failureLabel = (c: Pick<Counting, 'byOutcome'>): { key: string; value: string } =>
-  (c.byOutcome ? { key: 'span:outcome', value: 'failed' } : { key: 'status', value: 'error' });
+/** Returns the condition for the spans that count as failed. */
+export const failuresIn = (c: Counting): string => c.overruled ?? failedCondition(c.byOutcome);

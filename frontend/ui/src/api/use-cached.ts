@@ -3,6 +3,7 @@ import { currentEnvironment } from '../state/router';
 import type { Answer, APIError } from './http';
 import { useOutdated } from './outdated';
 import { useAnswer, type Loaded } from './use-answer';
+import { present } from '../model/clock';
 
 /** The capacity of the LRU response cache. */
 const capacity = 60;
@@ -27,7 +28,7 @@ export function useCached<T>(request: string, version: string, get: (signal: Abo
     const cached = cache.get(key);
     const answer = cached?.version === version && !cached.answer.incomplete ? (cached.answer as Answer<T>) : await get(signal);
     cache.delete(key);
-    cache.set(key, { version, answer, at: answer === cached?.answer ? cached.at : Date.now() });
+    cache.set(key, { version, answer, at: answer === cached?.answer ? cached.at : present() });
     if (cache.size > capacity) cache.delete(cache.keys().next().value!);
     return answer;
   });

@@ -4,6 +4,7 @@ import { getNewest } from '../api/environments';
 import { outdated } from '../api/outdated';
 import { useCached } from '../api/use-cached';
 import { Banner } from '../components/banner';
+import { present } from '../model/clock';
 import { clockTime } from '../model/figures';
 import { formatAgo } from '../model/format';
 import { rangeUpTo } from '../model/time-range';
@@ -57,7 +58,7 @@ function Newest({ environment }: { environment: string }) {
   // Spans that could not be read may be in the range.
   if (!at || incomplete?.failed || incomplete?.replaying) return null;
   const go = (): void => {
-    setRange(rangeUpTo(at, range, Date.now()));
+    setRange(rangeUpTo(at, range, present()));
     document.getElementById('main')?.focus({ preventScroll: true }); // the button goes away
   };
   return (

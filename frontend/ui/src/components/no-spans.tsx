@@ -3,6 +3,7 @@ import { getNewest } from '../api/environments';
 import type { Answer } from '../api/http';
 import { account, chosenTenant, metaContent } from '../state/login';
 import { apiURL } from '../state/router';
+import { present } from '../model/clock';
 import { onlyClew } from '../model/own-service';
 import { CopyButton } from './copy-button';
 import { Message } from './message';
@@ -11,7 +12,7 @@ import { Message } from './message';
 export async function getSenders(signal: AbortSignal): Promise<Answer<'nobody' | 'clew' | 'others'>> {
   const services = await getServices(signal);
   if (!onlyClew(services.value)) return { ...services, value: 'others' };
-  const older = await getNewest({ from: Date.now() - 60e3, to: Date.now() }, '', signal);
+  const older = await getNewest({ from: present() - 60e3, to: present() }, '', signal);
   return { incomplete: services.incomplete ?? older.incomplete, value: older.value.newest ? 'others' : services.value.length > 0 ? 'clew' : 'nobody' };
 }
 

@@ -1,5 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { refresh, setRange, useChosenRange, useRange } from '../state/range';
+import { present } from '../model/clock';
 import { lookbackWords, parseLookback } from '../model/durations';
 import { zoneName } from '../model/local-time';
 import { centred, fixedRange, localTime, rangeWords, shifted, zoomedOut, type TimeRange } from '../model/time-range';
@@ -44,12 +45,12 @@ export function RangePicker({ whole }: { whole?: string }) {
 }
 
 function Steps({ range }: { range: TimeRange }) {
-  const isLatest = range.lookback !== '' || range.to > Date.now();
+  const isLatest = range.lookback !== '' || range.to > present();
   return (
     <>
-      <MenuButton icon="left" label="Earlier" onClick={() => setRange(shifted(range, -1, Date.now()))} />
-      <MenuButton icon="right" label="Later" isOff={isLatest} onClick={() => setRange(shifted(range, 1, Date.now()))} />
-      <MenuButton icon="wider" label="Zoom out in time" onClick={() => setRange(zoomedOut(range, Date.now()))} />
+      <MenuButton icon="left" label="Earlier" onClick={() => setRange(shifted(range, -1, present()))} />
+      <MenuButton icon="right" label="Later" isOff={isLatest} onClick={() => setRange(shifted(range, 1, present()))} />
+      <MenuButton icon="wider" label="Zoom out in time" onClick={() => setRange(zoomedOut(range, present()))} />
     </>
   );
 }
@@ -74,13 +75,13 @@ function CustomRange({ range, close }: { range: TimeRange; close: () => void }) 
   const [ends, setEnds] = useState<(number | string)[]>([range.from, range.to]);
   const [submitted, setSubmitted] = useState(false);
   useEffect(() => dialog.current!.showModal(), []);
-  const middle = pasted.trim() ? parseTimestamp(pasted, Date.now()) : undefined;
-  const [from, to] = ends.map((end) => (typeof end === 'string' ? parseTimestamp(end, Date.now()) : end));
+  const middle = pasted.trim() ? parseTimestamp(pasted, present()) : undefined;
+  const [from, to] = ends.map((end) => (typeof end === 'string' ? parseTimestamp(end, present()) : end));
   const errors = [middle, from, Number(from) >= Number(to) ? 'The end must be after the start.' : to].map((m) => (typeof m === 'string' ? m : undefined));
   const shownErrors = submitted ? errors : [];
   const paste = (text: string): void => {
     setPasted(text);
-    const at = parseTimestamp(text, Date.now());
+    const at = parseTimestamp(text, present());
     if (typeof at === 'string') return;
     const r = centred(at, around);
     setEnds([r.from, r.to]);

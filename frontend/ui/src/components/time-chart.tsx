@@ -18,6 +18,8 @@ export interface ChartLine {
   color: string;
   dashed?: boolean;
   filled?: boolean;
+  /** Its values are no estimates, whatever the format says. */
+  isExact?: boolean;
 }
 
 interface Props {
@@ -42,6 +44,8 @@ interface Props {
   /** For a chart that does not show the page's time range: dragging does nothing. */
   still?: boolean;
 }
+
+const unmarked = (text: string): string => text.replace('≈', '');
 
 /** A time series chart. The pointer or the arrow keys select a point, and dragging sets the page's time range. */
 export function TimeChart({ label, start, step, lines: given, format, marks = [], height = 150, bare, alert, shaded, shade, still }: Props) {
@@ -79,7 +83,9 @@ export function TimeChart({ label, start, step, lines: given, format, marks = []
   };
   const value = (l: ChartLine): string => {
     const v = at === null ? undefined : l.values[at];
-    return v === undefined ? '' : v === null ? '–' : format(v);
+    if (v === undefined) return '';
+    if (v === null) return '–';
+    return l.isExact ? unmarked(format(v)) : format(v);
   };
   const marked = marks.map((m) => `${m.service} ${deployedWords(m)} deployed at ${clockTime(m.at)}`);
   return (
@@ -118,7 +124,7 @@ function options(el: HTMLElement, d: Drawing): uPlot.Options {
     axes: [
       { ...axis, size: 22, gap: 6, space: 80, grid: { show: false }, values: (u, at) => at.map((t) => timeLabel(u, t, d)) },
       { ...axis, size: (_u, labels) => Math.max(46, ...(labels ?? []).map((l) => textWidth(l) + 8)), space: 28,
-        grid: { stroke: color('var(--grid)'), width: 1 }, values: (_u, at) => at.map((v) => (v === 0 ? '0' : d.format(v).replace('≈', ''))) },
+        grid: { stroke: color('var(--grid)'), width: 1 }, values: (_u, at) => at.map((v) => (v === 0 ? '0' : unmarked(d.format(v)))) },
     ],
     series: [{}, ...d.lines.map((l): uPlot.Series => ({
       stroke: color(l.color), width: l.dashed ? 1 : 1.5, dash: l.dashed ? [3, 3] : undefined, spanGaps: false,

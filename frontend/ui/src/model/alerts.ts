@@ -6,10 +6,10 @@ import type { Subject } from './subject';
 import { quote } from './traceql';
 
 /** Formats a measured value. */
-export function formatValue(unit: Unit | undefined, v: number): string {
+export function formatValue(unit: Unit | undefined, v: number, isEstimate = false): string {
   const size = Math.abs(v);
   const text = unit === 'ratio' ? formatPercent(size) : unit === 'seconds' ? formatSeconds(size) : formatNumber(size) + (unit === 'rate' ? '/s' : '');
-  return v < 0 ? `−${text}` : text;
+  return `${isEstimate ? '≈' : ''}${v < 0 ? '−' : ''}${text}`;
 }
 
 /** The unit in which people enter a threshold, and how many of those make one of the query's unit. */
@@ -40,10 +40,8 @@ export const inEnvironment = (name?: string): string => (!name ? '' : name === n
 const quantileWords = (name: string, value = ''): string => (name === 'p' && /^0\.\d+$/.test(value) ? `p${exact(Number(value) * 100)}` : '');
 
 /** "p95 ≈850 ms > 100 ms", if the value of an alert is known. */
-export function measuredWords({ measured: m, labels }: Episode): string | undefined {
-  const quantile = quantileWords('p', labels.p);
-  return m && `${quantile && `${quantile} ≈`}${formatValue(m.unit, m.value)} ${m.op} ${thresholdText(m.unit, m.threshold)}`;
-}
+export const measuredWords = ({ measured: m, labels }: Episode): string | undefined =>
+  m && `${quantileWords('p', labels.p)} ${formatValue(m.unit, m.value, m.estimate)} ${m.op} ${thresholdText(m.unit, m.threshold)}`.trim();
 
 /** The labels that tell the alerts of one rule apart, as "name=value". */
 export const labelWords = (labels: Record<string, string>): string[] =>

@@ -1,4 +1,5 @@
 import type { ErrorGroup, ErrorGroups } from './answers';
+import { present } from './clock';
 import { clockRange, clockTime } from './figures';
 import { untilNow } from './time-range';
 import { anyOf, ofOperation, ofService, spanset } from './traceql';
@@ -55,7 +56,7 @@ const calm = { least: 2 * 60e3, long: 10 * 60e3, missingErrors: 8 };
 
 /** Reports whether a group's errors had stopped by the end of the time range. The server judges calls by the same rule. */
 export function hasStopped(g: ErrorGroup, a: ErrorGroups): boolean {
-  const since = Math.min(a.end, Date.now()) - g.last;
+  const since = Math.min(a.end, present()) - g.last;
   const missing = since * g.count / Math.max(g.last - g.first, calm.least);
   return since >= calm.long || (since >= calm.least && missing >= calm.missingErrors);
 }

@@ -1,4 +1,5 @@
 // Formats rates, ratios and times for the metrics pages.
+import { present } from './clock';
 import { formatDuration, groupDigits, plural, two } from './format';
 import type { Change } from './service-map';
 
@@ -32,14 +33,14 @@ export function formatCallsBefore(before: Calls, now: Calls): string {
 export const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
 /** Formats as "14:31" in the local time zone, with the date if it is not today. */
-export function clockTime(ms: number, seconds = false, now = Date.now()): string {
+export function clockTime(ms: number, seconds = false, now = present()): string {
   const d = new Date(ms);
   const time = `${two(d.getHours())}:${two(d.getMinutes())}${seconds && d.getSeconds() > 0 ? ':' + two(d.getSeconds()) : ''}`;
   return d.toDateString() === new Date(now).toDateString() ? time : `${d.getDate()} ${months[d.getMonth()]} ${time}`;
 }
 
 /** Formats as "14:31 to 15:00". An end without a date would read as on the day of the start, so it gets "today". */
-export function clockRange(start: number, end: number, seconds = false, now = Date.now()): string {
+export function clockRange(start: number, end: number, seconds = false, now = present()): string {
   const isToday = (ms: number) => new Date(ms).toDateString() === new Date(now).toDateString();
   return `${clockTime(start, seconds, now)} to ${isToday(end) && !isToday(start) ? 'today ' : ''}${clockTime(end, seconds, now)}`;
 }

@@ -1,3 +1,5 @@
+import { present } from './clock';
+
 const units: [number, string][] = [
   [1e9, 's'],
   [1e6, 'ms'],
@@ -51,7 +53,7 @@ export function formatTimeExact(unixNano: bigint): string {
 }
 
 /** How long ago: "3 minutes ago". */
-export function formatAgo(unixNano: bigint, now = Date.now()): string {
+export function formatAgo(unixNano: bigint, now = present()): string {
   const s = (now - Number(unixNano / 1_000_000n)) / 1000;
   if (s < -5) return 'in the future';
   for (const [size, unit] of [[86400, 'day'], [3600, 'hour'], [60, 'minute']] as const) {

@@ -3,7 +3,7 @@ import { parseDuration } from './durations';
 import { clockTime } from './figures';
 import { formatDuration } from './format';
 import type { Box, Heat } from './heatmap';
-import { failedCondition, spanset } from './traceql';
+import { failedCondition, isOverruledFailure, spanset } from './traceql';
 import { conditionsOf, readComparison } from './traceql-query';
 
 /** The spans to compare with the other matching spans. A heatmap box is a selection by duration and time. */
@@ -14,7 +14,7 @@ export interface Selection {
   to: number | null;
 }
 
-export const failedSpans = (byOutcome: boolean): Selection => ({ spanset: spanset(failedCondition(byOutcome)), from: null, to: null });
+export const failedSpans = (condition: string): Selection => ({ spanset: spanset(condition), from: null, to: null });
 
 export const slowerThan = (ns: number): Selection => ({ spanset: spanset(`duration > ${ns}ns`), from: null, to: null });
 
@@ -50,6 +50,7 @@ export function selectionWords(s: Selection): string {
   const { above, upTo, others } = durationsOf(s);
   const [slow, fast] = [above, upTo].map((ns) => (ns === null ? null : formatDuration(ns)));
   const [from, to] = [s.from, s.to].map((ms) => (ms === null ? null : clockTime(ms, true)));
-  const parts = [...others.map((c) => (c === failedCondition(false) || c === failedCondition(true) ? 'failed' : c)), between(slow, fast, 'slower than', 'up to'), between(from, to, 'since', 'until')];
+  const named = isOverruledFailure(others.join(' && ')) ? ['failed'] : others.map((c) => (c === failedCondition(false) || c === failedCondition(true) ? 'failed' : c));
+  const parts = [...named, between(slow, fast, 'slower than', 'up to'), between(from, to, 'since', 'until')];
   return parts.filter(Boolean).join(', ') || 'all';
 }

@@ -1,3 +1,4 @@
+import { present } from './clock';
 import { lookbackWords, parseLookback } from './durations';
 import { formatTime } from './format';
 
@@ -59,7 +60,7 @@ export interface Counted {
 /** Replaces the zeros of unfinished points with null. The counted time may end after now, and they would look like a
  * drop. */
 export const untilNow = (values: number[], start: number, step: number): (number | null)[] =>
-  values.map((n, i) => (n === 0 && start + (i + 1) * step > Date.now() ? null : n));
+  values.map((n, i) => (n === 0 && start + (i + 1) * step > present() ? null : n));
 
 /** Returns the previous period: the range of the same length that ends where r starts. */
 export const rangeBefore = (r: TimeRange): TimeRange => fixedRange(Math.max(2 * r.from - r.to, 0), r.from);

@@ -13,6 +13,17 @@ test('a picked measure is read back', () => {
   assert.equal(measureQuery({ spans: '{ .a = 1 }', measure: 'errors', by: 'name' }), '({ .a = 1 && status = error } | rate() by (name)) / ({ .a = 1 } | rate() by (name))');
 });
 
+test('an error ratio by the rules of the tenant is read back', () => {
+  const [gained, lost] = ['span:outcome = "refused" && span:code = 429', '!((span:operation = "GET /a" && span:outcome = "failed"))'];
+  for (const failed of [`(span:outcome = "failed" || (${gained}))`, `span:outcome = "failed" && ${lost}`, `(span:outcome = "failed" || (${gained})) && ${lost}`]) {
+    for (const spans of ['{ }', '{ .a = 1 }', '{ .a = 1 } >> { .b = 2 }']) {
+      const picked = { spans, measure: 'errors' as const, field: undefined, by: 'name', hints: '', failed };
+      assert.deepEqual(readMeasure(measureQuery(picked)), picked);
+    }
+  }
+  assert.equal(readMeasure('({ span:outcome = "failed" && .a = 1 } | rate()) / ({ } | rate())'), undefined);
+});
+
 test('a typed query is a measure only if it means the same', () => {
   assert.equal(readMeasure('{}|quantile_over_time(duration,.95) by(name)')?.measure, 'p95');
   for (const query of ['', '{ }', '{ } | rate() > 1', '{ } | rate() by (name) | topk(3)', '{ } | quantile_over_time(duration, .5, .9)', '({ .a = 1 } | rate()) / ({ } | rate())', '{ } | rate() /']) {

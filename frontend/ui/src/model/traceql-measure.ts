@@ -1,6 +1,6 @@
 // The metrics queries that a user can pick without typing: a measure of some spans, with an optional grouping.
-import { failedBeforeOutcomes, failedCondition, spanset } from './traceql';
-import { narrow, queryParts } from './traceql-query';
+import { failedBeforeOutcomes, failedCondition, isOverruledFailure, spanset } from './traceql';
+import { addedConditions, narrow, queryParts } from './traceql-query';
 import { spell, splitAt, words } from './traceql-tokens';
 
 /** The measures by their keys. call is the metrics function, in which $ stands for the measured field. */
@@ -52,11 +52,12 @@ const normal = (query: string): string => words(query).map((t) => (t.kind === 'n
 export function readMeasure(query: string): Measured | undefined {
   const all = words(query);
   const [body] = splitAt(all, 'with');
-  const [, divisor] = splitAt(body, '/');
+  const [dividend, divisor] = splitAt(body, '/');
   const { spans, tail } = queryParts(spell(divisor?.slice(1, -1) ?? body));
   const [call, by = []] = splitAt(words(tail), 'by');
   const common = { spans, field: call.find((t) => t.kind === 'field')?.text, by: spell(by.slice(1, by.findIndex((t) => t.text === ')'))), hints: spell(all.slice(body.length)) };
-  const otherRatios = [failedCondition(true), failedBeforeOutcomes].map((failed): Measured => ({ ...common, measure: 'errors', failed }));
+  const added = spans && divisor ? addedConditions(spans, queryParts(spell(dividend.slice(1, -1))).spans) : '';
+  const otherRatios = [failedCondition(true), failedBeforeOutcomes, ...(isOverruledFailure(added) ? [added] : [])].map((failed): Measured => ({ ...common, measure: 'errors', failed }));
   const candidates: Measured[] = [...measureKeys.map((measure) => ({ ...common, measure })), ...otherRatios];
   return spans ? candidates.find((m) => normal(measureQuery(m)) === normal(query)) : undefined;
 }

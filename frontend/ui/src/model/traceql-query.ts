@@ -67,6 +67,12 @@ export function narrow(spans: string, by: string): string {
   return [...stages, spanset(...new Set([...conditions, ...more]))].join(' | ');
 }
 
+/** Returns the conditions that narrow() has added to a query. */
+export function addedConditions(spans: string, narrowed: string): string {
+  const known = splitLast(spans).conditions;
+  return splitLast(narrowed).conditions.filter((c) => !known.includes(c)).join(' && ');
+}
+
 /** Replaces a query's span selection and keeps its later stages. */
 export const withSpans = (parts: QueryParts, spans: string): string => `${spans} ${parts.tail}`.trim();
 

@@ -20,6 +20,9 @@ export const ofOperation = (name: string): string => (name === otherOperations ?
 /** Returns the condition for failed spans. The status is cheaper to test, and is enough unless the server says otherwise. */
 export const failedCondition = (byOutcome: boolean): string => (byOutcome ? 'span:outcome = "failed"' : 'status = error');
 
+/** Reports whether a condition is the server's for failed spans, with the changes that the tenant's rules make. */
+export const isOverruledFailure = (condition: string): boolean => /^(\(span:outcome = "failed" \|\| |span:outcome = "failed" && !\()/.test(condition);
+
 const isServerError = (key: string): string => `(span.${key} >= 500 && span.${key} < 600) || span.${key} =~ "5[0-9][0-9]"`;
 
 /** The condition for failed spans in the rules and links of release 0.5.0 and earlier. It is frozen. */

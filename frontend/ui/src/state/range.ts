@@ -1,11 +1,12 @@
 import { useMemo } from 'preact/hooks';
 import { currentLocation, href, navigate, useLocation } from './router';
 import { createStore, useStore } from './store';
+import { noteServerTime, present } from '../model/clock';
 import { countedParam, defaultLookback, fixedRange, rangeNames, rangeQuery, readRange, type Counted, type TimeRange } from '../model/time-range';
 
 // "Now" stays fixed while the user navigates, so that all pages show the same range and their responses can be
 // cached.
-const now = createStore(Date.now());
+const now = createStore(present());
 
 /** The lookback of a URL without a time range. It is shorter while the tenant's spans are young: see tenant.ts. */
 export const usualLookback = createStore(defaultLookback);
@@ -14,10 +15,19 @@ export const usualLookback = createStore(defaultLookback);
 const stale = 30_000;
 
 /** Advances relative time ranges to the current time. */
-export const refresh = (): void => now.set(Date.now());
+export const refresh = (): void => now.set(present());
+
+let hasCaughtUp = false;
+
+/** Takes the header Date of a response. It refreshes only once, because the servers of a cluster may disagree. */
+export function catchUp(date: string | null): void {
+  if (!noteServerTime(date) || hasCaughtUp) return;
+  hasCaughtUp = true;
+  refresh();
+}
 
 export function refreshIfStale(): void {
-  if (Date.now() - now.get() > stale) refresh();
+  if (present() - now.get() > stale) refresh();
 }
 
 export interface ShownRange extends TimeRange {

@@ -11,6 +11,7 @@ import { Message } from '../../components/message';
 import { useTitle } from '../../components/use-title';
 import { readSubject, type Subject } from '../../model/alert-subject';
 import { inEnvironment } from '../../model/alerts';
+import { present } from '../../model/clock';
 import { findOperation } from '../../model/roles';
 import { steps, useEntered } from './address';
 import { blank, chosen, conditionOf, isTraceQL, keepUnchanged, namingOf, parseThreshold, type Draft, type Mistakes } from './draft';
@@ -65,7 +66,7 @@ function Editor({ rules, old }: { rules: Rules; old?: StoredRule }) {
   const service = subject.of === 'service' ? subject : undefined;
   const overview = useAnswer(JSON.stringify(service?.service ?? null), async (signal) => {
     if (!service?.service.name) return { value: undefined, incomplete: null };
-    return getOverview({ from: Date.now() - day, to: Date.now() }, service.service, signal);
+    return getOverview({ from: present() - day, to: present() }, service.service, signal);
   });
   const known = overview.state === 'loaded' ? overview.answer.value : undefined;
   const row = service?.operation === undefined ? known?.services[0] : findOperation(known?.operations, service);

@@ -44,8 +44,8 @@ function Result({ preview: p, of: { alert, objective } }: { preview: Preview; of
       {p.warnings?.map((w) => <Banner key={w}><bdi>{w[0].toUpperCase() + w.slice(1)}.</bdi></Banner>)}
       {p.values.length > 0 && (
         <TimeChart still label="The values, and the times when the alert would have fired" start={p.start} step={p.step} height={190} shaded={p.firing}
-          format={(v) => formatValue(alert ? alert.unit : 'ratio', v)}
-          lines={[{ name, values: p.values, color: 'var(--accent)' }, { name: alert ? 'threshold' : 'allowed on average', values: p.values.map(() => level), color: 'var(--error)', dashed: true }]} />
+          format={(v) => formatValue(alert ? alert.unit : 'ratio', v, p.estimate)}
+          lines={[{ name, values: p.values, color: 'var(--accent)' }, { name: alert ? 'threshold' : 'allowed on average', values: p.values.map(() => level), color: 'var(--error)', dashed: true, isExact: true }]} />
       )}
       <ul class="episodes">
         {firings.slice(0, listed).map((f, i) => (

@@ -4,6 +4,7 @@ import { getIncidents } from '../../api/incidents';
 import { useAnswer } from '../../api/use-answer';
 import { goodPercent } from '../../model/alerts';
 import type { Incident } from '../../model/answers';
+import { present } from '../../model/clock';
 import { plural } from '../../model/format';
 import { isCause } from '../../model/health';
 import { endOf } from '../../model/incidents';
@@ -32,7 +33,7 @@ const cautious = '99';
 
 /** Without the incidents, all of the week counts as calm. The proposal is then still quiet. */
 async function incidentsOf({ service = '', windows }: Question, signal: AbortSignal): Promise<Incident[]> {
-  const start = new Date(Date.now() - 7 * 86_400_000).toISOString();
+  const start = new Date(present() - 7 * 86_400_000).toISOString();
   const params = { start, examine: 'true', service, environment: windows[0][1].environment ?? '' };
   const incidents = await getIncidents(params, signal).then((a) => a.value.incidents, () => []);
   return incidents.filter((i) => i.review?.status !== 'dismissed');

@@ -10,6 +10,7 @@ import { EpisodeWords, TracesLink } from '../../components/overview/firing';
 import { Muted } from '../../components/overview/muted';
 import { episodesOf, goodPercent, inEnvironment, kindWords, thresholdText, timeWords, titleOf } from '../../model/alerts';
 import type { Episode, Rule } from '../../model/answers';
+import { present } from '../../model/clock';
 import { clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
 import { RecentChart } from './chart';
@@ -80,7 +81,7 @@ const week = 7 * 86_400_000;
 
 /** Shows when the rule fired in the last week. */
 function Week({ rule }: { rule: Rule }) {
-  const now = Date.now();
+  const now = present();
   const fired = episodesOf(rule).filter((e) => e.state !== 'pending' && (e.resolvedAt ?? now) > now - week);
   const x = (at: number): number => Math.min(99, Math.max(0, 100 - ((now - at) / week) * 100));
   return (

@@ -36,7 +36,7 @@ export function DifferencesPanel({ scene, heat }: { scene: Scene; heat: HeatAnsw
   };
   const head = (
     <div class="explore-aside explore-choices">
-      {choice('Failed spans', heat?.heat.totalFailed === 0 ? null : failedSpans(heat?.byOutcome ?? false))}
+      {choice('Failed spans', !heat || heat.heat.totalFailed === 0 ? null : failedSpans(heat.failures))}
       {choice('Slowest spans', slow ? slowerThan(slow) : null)}
     </div>
   );

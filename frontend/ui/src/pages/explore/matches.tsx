@@ -4,12 +4,13 @@ import { BreakdownLink } from './breakdown-link';
 import { Panel } from './panel';
 import type { Scene } from './scene';
 import { useLatest, type Latest } from './use-latest';
-import { getMatches, type Match } from '../../api/span-matches';
+import { getMatches, withFailures, type Match } from '../../api/span-matches';
 import { href, setQuery } from '../../state/router';
 import { serviceColor } from '../../components/service-colors';
 import { Answered } from '../../components/answered';
 import { Icon } from '../../components/icon';
 import { useGradual } from '../../components/use-gradual';
+import { present } from '../../model/clock';
 import { formatDuration, formatTime, groupDigits } from '../../model/format';
 import { narrow } from '../../model/traceql-query';
 
@@ -20,8 +21,10 @@ export function useMatches(scene: Scene): Latest<Match[]> {
   const { selection, parts, range, columns, rows } = scene;
   const spans = selection ? narrow(parts.spans, selection.spanset) : parts.spans;
   const time = { from: Math.max(selection?.from ?? 0, columns.from), to: Math.min(selection?.to ?? Infinity, columns.to) };
-  return useLatest(`explore matches ${range.name} ${selection?.from} ${selection?.to} ${rows} ${spans} ${orderOf(scene)}`, range.version,
-    (signal) => getMatches(spans, orderOf(scene), time, rows, signal));
+  return useLatest(`explore matches ${range.name} ${selection?.from} ${selection?.to} ${rows} ${spans} ${orderOf(scene)}`, range.version, async (signal) => {
+    const [found, { overruled }] = await Promise.all([getMatches(spans, orderOf(scene), time, rows, signal), scene.counting]);
+    return overruled ? withFailures(found, spans, orderOf(scene), overruled, signal) : found;
+  });
 }
 
 export function MatchesPanel({ scene, of }: { scene: Scene; of: Latest<Match[]> }) {
@@ -86,7 +89,7 @@ function Row({ of: m }: { of: Match }) {
       <td class="number">{formatDuration(m.duration)}</td>
       <td class="explore-wide match-root quiet" title={m.root}><bdi>{m.root || 'no root span'}</bdi></td>
       <td class="number explore-wide">{groupDigits(m.matched)} <span class="quiet">of {groupDigits(m.spans)}</span></td>
-      <td class="number quiet" title={start}>{start.slice(start.slice(0, 10) === timeOf(Date.now()).slice(0, 10) ? 11 : 5, 19)}</td>
+      <td class="number quiet" title={start}>{start.slice(start.slice(0, 10) === timeOf(present()).slice(0, 10) ? 11 : 5, 19)}</td>
     </tr>
   );
 }

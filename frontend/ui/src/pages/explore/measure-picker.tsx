@@ -2,10 +2,10 @@ import { useState } from 'preact/hooks';
 import { change } from './address';
 import { FieldChoice } from './field-choice';
 import type { Scene } from './scene';
+import { failuresIn } from '../../api/totals';
 import { href } from '../../state/router';
 import { writeAddress } from '../../model/search-address';
 import { formOfTraceQL } from '../../model/search-traceql';
-import { failedCondition } from '../../model/traceql';
 import { defaultField, measureKeys, measureQuery, measures, takesField, type Measured } from '../../model/traceql-measure';
 import { fieldOf, fieldsOf } from '../../model/traceql-query';
 
@@ -13,8 +13,8 @@ import { fieldOf, fieldsOf } from '../../model/traceql-query';
 export function MeasurePicker({ scene, measured }: { scene: Scene; measured?: Measured }) {
   const { parts: { spans, metrics }, range } = scene;
   const show = async (m: Measured): Promise<void> => {
-    const byOutcome = m.measure === 'errors' && (await scene.counting).byOutcome;
-    change({ q: measureQuery({ ...m, failed: failedCondition(byOutcome) }), by: '', rows: '' });
+    const failed = m.measure === 'errors' ? failuresIn(await scene.counting) : undefined;
+    change({ q: measureQuery({ ...m, failed }), by: '', rows: '' });
   };
   const pick = (key: string): void => {
     const measure = measureKeys.find((k) => k === key);

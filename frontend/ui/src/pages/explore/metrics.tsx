@@ -102,7 +102,7 @@ function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
     return { ...s, name: unit === 'ratio' && !hidesGroups ? measures.errors.title : nameOf(s, all), color };
   });
   const isEstimate = Boolean(of.inexact) || callsOf(of.query).some((call) => call.name === 'quantile_over_time');
-  const format = (v: number): string => (isEstimate ? '≈' : '') + formatValue(unit, v);
+  const format = (v: number): string => formatValue(unit, v, isEstimate);
   // Rules cannot use compare().
   const alert = all[0].labels[0]?.key === '__meta_type' ? undefined : alertHref({ of: 'query', q: of.query, unit });
   const { step, count } = of.columns;

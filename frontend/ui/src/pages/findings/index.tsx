@@ -13,6 +13,7 @@ import { HiddenNote } from '../../components/overview/hidden-note';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import type { History, Incident } from '../../model/answers';
+import { present } from '../../model/clock';
 import { plural } from '../../model/format';
 import { endOf, withRecent } from '../../model/incidents';
 import { rangeParams, rangeQuery, type TimeRange } from '../../model/time-range';
@@ -47,7 +48,7 @@ function Past() {
   const params = { ...(range && rangeParams(range)), ...(namespaces && { namespaces }), environment: '' };
   // Without a range the last hour is examined, because other pages show an incident before it is stored.
   const examined = useCached(`incidents of ${range?.name} ${namespaces}`, version, (signal) =>
-    getIncidents({ start: new Date(Date.now() - 3600e3).toISOString(), ...params, examine: 'true' }, signal));
+    getIncidents({ start: new Date(present() - 3600e3).toISOString(), ...params, examine: 'true' }, signal));
   // Examining the gaps of the record can take seconds, so the stored incidents are shown meanwhile.
   const stored = useCached(`stored incidents of ${range?.name} ${namespaces}`, version, (signal) => getIncidents(params, signal));
   const [first, second] = [stored, examined].map((got) => (got.state === 'loaded' ? got.answer.value : undefined));

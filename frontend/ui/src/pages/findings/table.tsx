@@ -6,6 +6,7 @@ import { Muted } from '../../components/overview/muted';
 import { ReviewTag } from '../../components/overview/review-tag';
 import { inEnvironment, lengthWords } from '../../model/alerts';
 import type { Incident } from '../../model/answers';
+import { present } from '../../model/clock';
 import { clockTime } from '../../model/figures';
 import { failedRequests, incidentTone, withNames } from '../../model/findings';
 import { axisOf, clockTicks, endOf } from '../../model/incidents';
@@ -13,7 +14,7 @@ import { axisOf, clockTicks, endOf } from '../../model/incidents';
 /** One row for each incident, with a bar for its time. An open one also has its three lines. */
 export function IncidentTable({ incidents }: { incidents: Incident[] }) {
   const several = useStore(severalEnvironments) || new Set(incidents.map((i) => i.finding.environment)).size > 1;
-  const now = Date.now();
+  const now = present();
   const { from, to } = axisOf(incidents, now);
   const percent = (at: number): number => 100 * (at - from) / (to - from);
   const row = (i: Incident) => {

@@ -3,6 +3,7 @@ import { useAnswer } from '../../api/use-answer';
 import { namespaces } from '../../state/login';
 import { Message } from '../../components/message';
 import { getSenders } from '../../components/no-spans';
+import { present } from '../../model/clock';
 import { lookbackWords, parseLookback } from '../../model/durations';
 import { namespaceWords } from '../../model/hidden';
 import { onlyClew } from '../../model/own-service';
@@ -49,7 +50,7 @@ export function NothingFound({ found: { form, pasted }, byID, link }: Props) {
 
 function widerRange(form: SearchForm): string | null {
   const back = form.lookback === 'custom' ? 0 : (parseLookback(form.lookback) ?? 0);
-  const now = Date.now() * 1000;
+  const now = present() * 1000;
   if (form.lookback === 'custom' && form.start !== null && form.start < now - 7 * 86400e6) return null;
   return ['24h', '7d'].find((l) => parseLookback(l)! > back) ?? null;
 }

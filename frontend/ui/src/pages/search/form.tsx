@@ -10,6 +10,7 @@ import { Combobox } from '../../components/combobox';
 import { Field } from '../../components/field';
 import { Icon } from '../../components/icon';
 import { ServiceName } from '../../components/service-name';
+import { present } from '../../model/clock';
 import type { Choice } from '../../model/complete';
 import { parseTraceID } from '../../model/ids';
 import { writeAddress } from '../../model/search-address';
@@ -58,8 +59,8 @@ export function SearchFormPanel({ form: searched, onSearch }: Props) {
     { keys: ['/'], what: 'Focus the search form', run: write },
   ]);
   // The URL may hold an invalid search. Its errors are shown immediately.
-  const unfit = useMemo(() => checkForm(form, Date.now()).errors !== null, [address]);
-  const errors: FormErrors = (shown || unfit ? checkForm(draft, Date.now()).errors : null) ?? {};
+  const unfit = useMemo(() => checkForm(form, present()).errors !== null, [address]);
+  const errors: FormErrors = (shown || unfit ? checkForm(draft, present()).errors : null) ?? {};
   const wrong = useRef(false);
   useEffect(() => {
     if (wrong.current) element.current?.querySelector<HTMLElement>('[aria-invalid]')?.focus();
@@ -67,7 +68,7 @@ export function SearchFormPanel({ form: searched, onSearch }: Props) {
   });
   const submit = (e: Event) => {
     e.preventDefault();
-    const checked = checkForm(draft, Date.now());
+    const checked = checkForm(draft, present());
     if (!checked.errors) {
       if (fold.current?.offsetParent) fold.current.focus();
       setUnfolded(false);

@@ -2,6 +2,7 @@ import { rangeHref } from '../../state/range';
 import { href } from '../../state/router';
 import { alertHref, AlertLink } from '../../components/alert-link';
 import { Segmented } from '../../components/segmented';
+import { present } from '../../model/clock';
 import { formatTime, groupDigits, plural } from '../../model/format';
 import type { Area } from '../../model/results';
 import { writeAddress, type SearchAddress } from '../../model/search-address';
@@ -58,7 +59,7 @@ export function Head({ address, found, shown, unfinished, area, every, setEvery,
           )}
       </div>
       {found.traceQL && (
-        <a class="button to-explore" href={rangeHref('/explore', { q: found.traceQL }, readRange(writeAddress(searched), Date.now()))}>Open in Explore</a>
+        <a class="button to-explore" href={rangeHref('/explore', { q: found.traceQL }, readRange(writeAddress(searched), present()))}>Open in Explore</a>
       )}
       {found.traceQL && <AlertLink to={alertHref({ of: 'spans', q: found.traceQL }, 'count')} what="the matching spans" />}
       <Segmented label="Order" value={address.sort} onChange={(sort) => onView({ ...address, sort })}

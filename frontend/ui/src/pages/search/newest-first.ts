@@ -1,4 +1,5 @@
 import type { Answer } from '../../api/http';
+import { present } from '../../model/clock';
 import type { ListQuery, Listing } from '../../model/summaries';
 
 // The benchmark has the same figures, in integration/bench/scale/previews.go.
@@ -18,7 +19,7 @@ export function newestFirst<T extends Listing>(
   const whole = ask(q.startMin, signal);
   if (!show || q.sort !== 'newest') return whole;
   const abort = new AbortController();
-  const end = Math.min(q.startMax ?? Infinity, Date.now());
+  const end = Math.min(q.startMax ?? Infinity, present());
   const preview = async () => {
     for (const share of shares) {
       const length = Math.round((end - q.startMin) * share);

@@ -10,6 +10,7 @@ import { Banner, IncompleteBanner } from '../../components/banner';
 import { Message } from '../../components/message';
 import { NoSpansYet } from '../../components/no-spans';
 import { asTraceQL, countedQuery, excluding, keeping, ofOneSpan } from '../../model/browse';
+import { present } from '../../model/clock';
 import { roundDuration } from '../../model/durations';
 import { formatDuration, groupDigits, plural } from '../../model/format';
 import { ahead, arrange, type Area } from '../../model/results';
@@ -74,7 +75,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   }, [found, current, preview]);
 
   if (!search.valid) {
-    const { errors } = checkForm(address.form, Date.now());
+    const { errors } = checkForm(address.form, present());
     return <section class="results"><Message title="The search is invalid">{errors?.start ?? errors?.end ?? 'Correct the errors shown in the form.'}</Message></section>;
   }
   if (error && !current) {

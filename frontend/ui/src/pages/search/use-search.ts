@@ -6,6 +6,7 @@ import { getSummariesByID } from '../../api/summaries-by-id';
 import { currentEnvironment, currentLocation } from '../../state/router';
 import { useStore } from '../../state/store';
 import { hidesOwnService } from '../../components/tenant';
+import { present } from '../../model/clock';
 import { otherSpans } from '../../model/own-service';
 import { useAnswer } from '../../api/use-answer';
 import { writeAddress, type SearchAddress } from '../../model/search-address';
@@ -55,7 +56,7 @@ let kept: Answer<Found> | null = null;
 /** Runs the search in the URL. A new search cancels the previous one, and so does a new version of the time range. */
 export function useSearch(address: SearchAddress, version: string): Search {
   const key = address.traceIDs.length > 0 ? address.traceIDs.join() : `${JSON.stringify(currentEnvironment())} ${address.sort} ${writeAddress(address.form)} ${address.find}`;
-  const valid = address.traceIDs.length > 0 || checkForm(address.form, Date.now()).errors === null;
+  const valid = address.traceIDs.length > 0 || checkForm(address.form, present()).errors === null;
   const hidesOwn = useStore(hidesOwnService);
   const last = useRef<Answer<Found> | null>(null);
   const [further, setFurther] = useState<Covered | null>(null);
@@ -94,7 +95,7 @@ export function useSearch(address: SearchAddress, version: string): Search {
 async function find(
   address: SearchAddress, key: string, signal: AbortSignal, onStep: (to: Covered) => void, onNewest: ((found: Answer<Found>) => void) | null,
 ): Promise<Answer<Found>> {
-  const at = Date.now();
+  const at = present();
   const { form, sort } = address;
   const common = { key, at, form, sort, missing: [], keys: [], more: false, traceQL: '' };
   if (address.traceIDs.length > 0) {

@@ -14,6 +14,7 @@ import { useHealth, type Found } from '../../components/overview/use-health';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
 import { RolesNote } from '../../components/roles-note';
+import { present } from '../../model/clock';
 import { formatNumber, formatSeconds } from '../../model/figures';
 import { blames } from '../../model/findings';
 import { concerns } from '../../model/findings';
@@ -123,7 +124,7 @@ function NoSpans({ service, known, range }: { service: ServiceID; known: Known; 
   return (
     <p class="panel nothing">
       No spans in this time range: {rangeWords(range)}.
-      {silence && <> <a href={subjectHref(serviceSubject(service), 'overview', {}, rangeUpTo(silence.since, range, Date.now()))}>Go to its newest spans</a></>}
+      {silence && <> <a href={subjectHref(serviceSubject(service), 'overview', {}, rangeUpTo(silence.since, range, present()))}>Go to its newest spans</a></>}
     </p>
   );
 }

@@ -1,5 +1,6 @@
 import type { OpenDeletion, RetentionRow, UsageReport } from '../../api/usage';
 import { formatSize } from '../../model/bytes';
+import { present } from '../../model/clock';
 import { clockTime, formatPercent } from '../../model/figures';
 import { formatShare, groupDigits, plural } from '../../model/format';
 import { formatMonthly, periodWords } from './period';
@@ -65,7 +66,7 @@ export function Deletions({ of: { deletions } }: { of: UsageReport }) {
                 <td class="usage-progress">{progressWords(d)}</td>
                 <td><bdi>{d.by ?? '–'}</bdi></td>
                 <td>{clockTime(d.created)}</td>
-                <td class={d.deadline && d.deadline < Date.now() ? 'bad' : ''}>{d.deadline ? clockTime(d.deadline) : '–'}</td>
+                <td class={d.deadline && d.deadline < present() ? 'bad' : ''}>{d.deadline ? clockTime(d.deadline) : '–'}</td>
                 <td><code>{d.id}</code></td>
               </tr>
             ))}

@@ -1,3 +1,4 @@
+import { present } from '../../../model/clock';
 import type { OTLPKeyValue, OTLPValue } from '../../../model/otlp';
 import { fixedRange, rangeQuery, type TimeRange } from '../../../model/time-range';
 import { attribute, quote, spanset } from '../../../model/traceql';
@@ -26,7 +27,7 @@ const halfHour = 1800e3;
 /** Returns the time range for a link from a span that starts at a time, in milliseconds: the current one, unless the
  * span is outside it. */
 export const rangeWith = (at: number, current?: TimeRange): TimeRange =>
-  (current && at >= current.from && (at < current.to || (current.lookback && at <= Date.now())) ? current : fixedRange(Math.max(0, at - halfHour), at + halfHour));
+  (current && at >= current.from && (at < current.to || (current.lookback && at <= present())) ? current : fixedRange(Math.max(0, at - halfHour), at + halfHour));
 
 /** Returns the Explore parameters for spans with this attribute, over a range that contains `at`. Returns null if the
  * attribute cannot be queried. */
