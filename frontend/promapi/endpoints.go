@@ -159,7 +159,7 @@ func noneOf(name string) endpoint {
 }
 
 // prometheusVersion is the version of the PromQL engine. Clients use it to choose which APIs to call.
-const prometheusVersion = "3.16.0"
+const prometheusVersion = "3.17.0"
 
 // buildInfo omits the features field, which would make Grafana mistake Clew for Mimir.
 func (a *api) buildInfo(w http.ResponseWriter, _ *http.Request) {

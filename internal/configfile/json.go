@@ -23,9 +23,9 @@ func JSON(file []byte) ([]byte, error) {
 	if !errors.As(err, &syntax) {
 		return text, err
 	}
-	at := max(0, int(syntax.Offset)-1)
+	r, size := utf8.DecodeLastRune(text[:syntax.Offset]) // the offset lies after the wrong character
+	at := int(syntax.Offset) - size
 	line := 1 + bytes.Count(text[:at], []byte("\n"))
-	r, _ := utf8.DecodeRune(text[at:])
 	switch {
 	case strings.HasPrefix(syntax.Error(), "unexpected end"):
 		return nil, explained(line, "the JSON ends too early; a closing bracket or quote is missing")

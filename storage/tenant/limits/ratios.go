@@ -14,8 +14,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/block/meta"
-	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -201,11 +200,11 @@ func (s *Source) countedWithoutRatios(ctx context.Context, e *entry, before time
 		if err != nil || id.Timestamp().After(before) {
 			continue
 		}
-		raw, _, err := s.opts.Store.Read(ctx, backend.BlockPrefix(e.id, id)+object.Meta, "")
+		raw, _, err := s.opts.Store.Read(ctx, backend.BlockPrefix(e.id, id)+block.MetaObject, "")
 		if err != nil && !errors.Is(err, backend.ErrNotFound) {
 			return false, err
 		}
-		m, err := meta.Parse(raw)
+		m, err := block.ParseMeta(raw)
 		if err != nil { // it is unfinished or damaged
 			continue
 		}
