@@ -14,11 +14,11 @@ import (
 // definitions are files of custom resources that the chart uses, by the Go module that has
 // them. Nothing of these is built.
 var definitions = map[string][]string{
-	"github.com/cert-manager/cert-manager@v1.21.3":                {"deploy/crds/cert-manager.io_certificates.yaml"},
-	"github.com/kedacore/keda/v2@v2.19.0":                         {"config/crd/bases/keda.sh_scaledobjects.yaml"},
+	"github.com/cert-manager/cert-manager@v1.22.0":                {"deploy/crds/cert-manager.io_certificates.yaml"},
+	"github.com/kedacore/keda/v2@v2.21.2":                         {"config/crd/bases/keda.sh_scaledobjects.yaml"},
 	"github.com/openshift/api@v0.0.0-20251020135558-286504b695bc": {"route/v1/zz_generated.crd-manifests/routes.crd.yaml"},
-	"github.com/prometheus-operator/prometheus-operator@v0.94.0":  {"example/prometheus-operator-crd/monitoring.coreos.com_prometheusrules.yaml", "example/prometheus-operator-crd/monitoring.coreos.com_servicemonitors.yaml"},
-	"sigs.k8s.io/gateway-api@v1.6.3":                              {"config/crd/standard/gateway.networking.k8s.io_httproutes.yaml", "config/crd/standard/gateway.networking.k8s.io_backendtlspolicies.yaml"},
+	"github.com/prometheus-operator/prometheus-operator@v0.96.0":  {"example/prometheus-operator-crd/monitoring.coreos.com_prometheusrules.yaml", "example/prometheus-operator-crd/monitoring.coreos.com_servicemonitors.yaml"},
+	"sigs.k8s.io/gateway-api@v1.7.1":                              {"config/crd/standard/gateway.networking.k8s.io_httproutes.yaml", "config/crd/standard/gateway.networking.k8s.io_backendtlspolicies.yaml"},
 }
 
 // define gives the API server what operators bring along, so that it checks their objects
