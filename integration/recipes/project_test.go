@@ -77,7 +77,7 @@ func (p *project) run(t *testing.T, lines ...string) {
 	for _, line := range lines {
 		out, err := p.command(t, line).CombinedOutput()
 		if err != nil {
-			t.Fatalf("%s: %v (integration/recipes.sh installs the tools)\n%s", line, err, out)
+			t.Fatalf("%s: %v (integration/recipes.sh checks the tools)\n%s", line, err, out)
 		}
 	}
 }

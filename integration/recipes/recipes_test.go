@@ -31,15 +31,15 @@ type recipe struct {
 
 var (
 	javaRecipes = []recipe{
-		{heading: "Java with the agent", program: "spring", version: "3.5.16", logs: true},
-		{heading: "Spring Boot 4.2", program: "spring", version: "4.2.0"},
+		{heading: "Java with the agent", program: "spring", version: "4.2.1", logs: true},
+		{heading: "Spring Boot 4.2", program: "spring", version: "4.2.1"},
 		{heading: "Spring Boot 3.5", program: "spring", version: "3.5.16"},
-		{heading: "Quarkus 3.33", program: "quarkus", version: "3.33.2", logs: true, noRetry: true},
+		{heading: "Quarkus 3.40", program: "quarkus", version: "3.40.2.1", logs: true, noRetry: true},
 	}
 	pythonRecipes = []recipe{
-		{heading: "Django 5.2", program: "django", logs: true},
+		{heading: "Django 6.1", program: "django", logs: true},
 		{heading: "Flask 3.1", program: "flask", logs: true},
-		{heading: "FastAPI 0.170", program: "fastapi"},
+		{heading: "FastAPI 0.171", program: "fastapi"},
 		{heading: "Celery 5.7", program: "celery", worker: true},
 	}
 	rustRecipe = recipe{heading: "Rust with axum 0.8", program: "rust"}
@@ -74,7 +74,7 @@ func TestPython(t *testing.T) {
 	t.Parallel()
 	common := sectionOf(t, recipesPage, pythonHeading)
 	tools := installPython(t, common)
-	tools.run(t, "ruff check --no-cache --select E,F,W,I,B,UP,ANN .", "ruff format --no-cache --diff .")
+	tools.run(t, "ruff check --no-cache --target-version py315 --select E,F,W,I,B,UP,ANN .", "ruff format --no-cache --diff .")
 	tools.export("MYPY_CACHE_DIR", cached(t, "mypy"))
 	for _, r := range pythonRecipes {
 		tools.run(t, "cd "+r.program+" && mypy --strict .")
