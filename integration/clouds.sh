@@ -5,7 +5,7 @@ set -eu
 dir=${XDG_CACHE_HOME:-$HOME/.cache}/clew-tests/clouds
 mkdir -p "$dir"
 cd "$dir"
-[ -x node_modules/.bin/azurite-blob ] || npm install --prefix . --no-audit --no-fund --ignore-scripts --loglevel=error azurite@3.37.0
+[ -x node_modules/.bin/azurite-blob ] || npm install --prefix . --no-audit --no-fund --ignore-scripts --loglevel=error azurite@3.38.0
 # The emulator hardly runs most of its libraries, and they compile twice as fast without optimization.
 [ -x fake-gcs-server ] || GOBIN=$dir CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false' go install -ldflags=-s \
   '-gcflags=github.com/...=-N -l -dwarf=false' '-gcflags=google.golang.org/...=-N -l -dwarf=false' \

@@ -8,4 +8,4 @@ mkdir -p "$dir"
 cd "$dir"
 [ -d node_modules/duckdb-1.5 ] && [ -d node_modules/duckdb-2.0 ] ||
   npm install --prefix . --no-audit --no-fund --ignore-scripts --loglevel=error \
-    duckdb-1.5@npm:@duckdb/node-api@1.5.6-r.1 duckdb-2.0@npm:@duckdb/node-api@2.0.0-r.1
+    duckdb-1.5@npm:@duckdb/node-api@1.5.6-r.2 duckdb-2.0@npm:@duckdb/node-api@2.0.1-r.2

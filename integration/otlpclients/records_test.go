@@ -46,7 +46,7 @@ func TestLogRecords(t *testing.T) {
 			to, from := all[0], all[len(all)-1]
 			node := sendFromNode(t, to)
 			want := map[trace.ID][]string{
-				node:              {"chat small-chat: gen_ai.choice", "chat small-chat: gen_ai.user.message", "checkout: exception cannot pay", "checkout: log stock is low"},
+				node:              {"checkout: exception cannot pay", "checkout: log stock is low"},
 				sendFromGo(t, to): {"pay: exception cannot pay", "pay: log slow", "pay: log slow"},
 				sendFromCollector(t, otlpexporter.NewFactory(), to.OTLPGRPC):               {"op: log collected"},
 				sendFromCollector(t, otlphttpexporter.NewFactory(), "http://"+to.OTLPHTTP): {"op: log collected"},

@@ -6,7 +6,7 @@ const { PinoInstrumentation } = require("@opentelemetry/instrumentation-pino");
 const { trace, SpanKind, SpanStatusCode } = require("@opentelemetry/api");
 
 const sdk = new NodeSDK({
-  instrumentations: [new OpenAIInstrumentation({ captureMessageContent: true }), new PinoInstrumentation()],
+  instrumentations: [new OpenAIInstrumentation({ captureContent: "span_only" }), new PinoInstrumentation()],
 });
 sdk.start();
 
