@@ -39,7 +39,7 @@ func TestCacheMetrics(t *testing.T) {
 		}{
 			{tempo + "/api/v2/traces/" + hex.EncodeToString([]byte("a trace's 16 IDs")), []string{"bloom", "shard", "row_group", "dictionary"}},
 			{tempo + "/api/search?q=" + url.QueryEscape(`{ name = "`+telling+`" && duration > 1ms }`), []string{"index", "traces", "column"}},
-			{"http://" + addr["ports.jaeger"] + "/api/services", []string{"operations"}},
+			{"http://" + addr["ports.jaeger"] + "/api/operations?service=" + url.QueryEscape(telling), []string{"operations"}},
 		} {
 			was := cacheRequests(t, tempo)
 			for begin, n := time.Now(), 1; ; n++ {

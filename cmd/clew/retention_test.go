@@ -99,6 +99,8 @@ func TestAnswersAfterThinning(t *testing.T) {
 	start, end := at.Unix()-3600, at.Unix()+4*3600
 	window := fmt.Sprintf("start=%d&end=%d&step=600", start, end)
 	statistics := regexp.MustCompile(`"metrics":\{.*?\}`) // what a query has read
+	// A weighted sum of durations is kept in whole nanoseconds, so the further digits of a mean depend on its parts.
+	belowNanosecond := regexp.MustCompile(`("mean":\d+\.\d{9})\d+`)
 	runFor(t, c, func(addr map[string]string) {
 		ask := func(id, port, path string) (body, completeness string) {
 			req, err := http.NewRequestWithContext(t.Context(), "GET", "http://"+addr[port]+path, nil)
@@ -115,7 +117,7 @@ func TestAnswersAfterThinning(t *testing.T) {
 			if err != nil || res.StatusCode != http.StatusOK {
 				t.Fatalf("%s: %d %s, %v", path, res.StatusCode, b, err)
 			}
-			return statistics.ReplaceAllString(string(b), ""), res.Header.Get(frontend.CompletenessHeader)
+			return belowNanosecond.ReplaceAllString(statistics.ReplaceAllString(string(b), ""), "$1"), res.Header.Get(frontend.CompletenessHeader)
 		}
 		promQL := func(q string) string {
 			return "/prometheus/api/v1/query_range?" + window + "&query=" + url.QueryEscape(q)

@@ -42,6 +42,10 @@ func textsOfValue(v any) (out []string) {
 		for _, e := range v {
 			out = append(out, textsOfValue(e)...)
 		}
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			out = append(out, textsOfValue(v[key])...)
+		}
 	}
 	return out
 }
