@@ -62,7 +62,7 @@ type Request struct {
 	Part string
 	// Traces, if not nil, has all traces in which Part selects spans. Only their log records are read.
 	Traces *traceql.TraceFilter
-	// OnlyFailures says that the caller does not use Answer.Handled. Answer.Cut then need not say what that lacks.
+	// OnlyFailures says that the caller does not use Answer.Handled, which then need not be complete.
 	OnlyFailures bool
 	// Stacks asks for the stack traces of examples.
 	Stacks bool
@@ -84,6 +84,8 @@ type Answer struct {
 	// Handled has the exceptions that were logged in requests that have not failed, the most frequent first. They are in no other
 	// count, and their state is Unknown. One may have the ID of one of Groups.
 	Handled []*Group `json:"handled,omitempty"`
+	// HandledCut says what Handled may lack although all other counts are exact.
+	HandledCut string `json:"handledCut,omitempty"`
 	// Spans is the number of spans with errors that were read.
 	Spans int `json:"spans"`
 	// EstimatedSpans is the number of spans that those stand for. It is set only if some were sampled.

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -446,16 +445,16 @@ func TestHandledExceptionsAtAnyTime(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*finder)
 		count  int
-		cut    []string
+		cut    string
 	}{
-		"few records":       {func(*finder) {}, 2, nil},
-		"many records":      {func(f *finder) { f.scannedRecords = 2 }, 2, nil},
-		"many traces too":   {func(f *finder) { f.scannedRecords, f.joinedTraces = 2, 8 }, 1, []string{nearRecordsOnly}},
-		"many exceptions":   {func(f *finder) { f.joinedTraces = 1 }, 1, []string{nearRecordsOnly}},
-		"only for failures": {func(f *finder) { f.scannedRecords, f.OnlyFailures = 2, true }, 1, nil},
+		"few records":       {func(*finder) {}, 2, ""},
+		"many records":      {func(f *finder) { f.scannedRecords = 2 }, 2, ""},
+		"many traces too":   {func(f *finder) { f.scannedRecords, f.joinedTraces = 2, 8 }, 1, nearRecordsOnly},
+		"many exceptions":   {func(f *finder) { f.joinedTraces = 1 }, 1, nearRecordsOnly},
+		"only for failures": {func(f *finder) { f.scannedRecords, f.OnlyFailures = 2, true }, 1, ""},
 	} {
-		if a := l.find(t.Context(), c.change); len(a.Handled) != 1 || a.Handled[0].Count != c.count || !slices.Equal(a.Cut, c.cut) {
-			t.Errorf("%s: %s, %q", name, summary(a.Handled), a.Cut)
+		if a := l.find(t.Context(), c.change); len(a.Handled) != 1 || a.Handled[0].Count != c.count || a.HandledCut != c.cut || len(a.Cut) > 0 {
+			t.Errorf("%s: %s, %q, %q", name, summary(a.Handled), a.HandledCut, a.Cut)
 		}
 	}
 }

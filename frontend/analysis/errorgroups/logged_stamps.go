@@ -70,7 +70,7 @@ func (j *joiner) stampRange(ctx context.Context) ([]errorcount.Stamp, error) {
 		if ok || err != nil {
 			return all, err
 		}
-		j.cut = append(j.cut, nearRecordsOnly)
+		j.out.HandledCut = nearRecordsOnly
 	}
 	failed, err := j.stamps(ctx, j.tenant, j.inRequests(j.ownErrors()), j.widened(0, 0), nil)
 	if err != nil {

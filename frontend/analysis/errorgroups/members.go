@@ -33,6 +33,9 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	if err != nil {
 		return nil, 0, err
 	}
+	if found.HandledCut != "" {
+		found.Cut = append(found.Cut, found.HandledCut)
+	}
 	if handled {
 		for _, s := range f.handled {
 			offer(s.classes, spans.Counted{Trace: s.Trace, ID: s.Span, Start: s.Start, End: s.end, Weight: s.Site.Weight()})

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	enginecall "github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/engine/callsample"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -23,9 +23,18 @@ func (f *finder) prefersSummaries() bool {
 	if f.Node.Kind != rollups.Database && f.Node.Kind != rollups.Cache {
 		return false
 	}
+	// A summary has neither the code nor the outcome of a call, by which the tenant's rules judge it.
+	if rules, _ := f.Overrules.Only(f.isCalledBy); !rules.IsEmpty() {
+		return false
+	}
 	calls, _, _ := f.storedCalls()
 	length := f.length(f.elapsed(f.Current))
 	return length >= longPeriod || length >= longBusyPeriod && calls > float64(f.MaxSpans)
+}
+
+// isCalledBy reports whether a service calls the node, in whichever operation.
+func (f *finder) isCalledBy(service, _ string) bool {
+	return slices.ContainsFunc(f.Edges, func(e rollups.Series) bool { return e.Server == f.Node && e.Client.Name == service })
 }
 
 // readSummaries adds the calls of long periods that a querier can take from the summaries of blocks. It returns
@@ -60,12 +69,7 @@ func (f *finder) addSampled(c *calls, list []*callsample.Call, current bool) {
 	stored := 0.0
 	for _, s := range list {
 		facts := &s.Facts
-		own := derived.OutcomeOK // a summary has no code, and neither do the calls of most databases
-		if s.Failed {
-			own = derived.OutcomeFailed
-		}
-		failed := f.Overrules.Of(s.Service, s.Operation, own, 0) == derived.OutcomeFailed
-		o := call{trace: s.Trace, span: s.Span, start: s.Start, duration: s.Duration, weight: s.Weight, failed: failed, summarized: true}
+		o := call{trace: s.Trace, span: s.Span, start: s.Start, duration: s.Duration, weight: s.Weight, failed: s.Failed, summarized: true}
 		o.statement = c.texts.ofSource(source{facts[0], facts[1], facts[2], facts[3], facts[4], facts[5], facts[6], s.Operation})
 		o.waits = f.waits.has(s.Service, s.Operation, "")
 		if current {

@@ -11,6 +11,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/internal/engine/callsample"
 	"github.com/clewtrace/clew/querier"
@@ -19,6 +20,7 @@ import (
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // shopWithSummaries has two hours of requests with two calls each, in summarized blocks. The last ten minutes are live.
@@ -68,6 +70,24 @@ func TestSummariesOracle(t *testing.T) {
 		got, searched := find(l.Querier)
 		if got != want || searched > c.searched || all < 12*60 {
 			t.Errorf("after searching %d spans instead of %d, got\n%s\nwant\n%s", searched, all, got, want)
+		}
+	}
+}
+
+// A summary cannot tell which calls the tenant's rules give another outcome, so those of their service are searched.
+func TestRulesForOutcomesBypassSummaries(t *testing.T) {
+	l, req := shopWithSummaries(t, 20)
+	from, to := rollups.Of(req.Before.From), rollups.Of(req.Current.To)
+	metrics := limits.Metrics{Outcomes: []string{"cart-0 | * | ok => failed"}}
+	overrules, err := traffic.NewReader(l.Querier, traffic.Rules{Outcomes: metrics.OutcomeRules()}, from, to).Overrules(t.Context(), "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Overrules, req.Spans, req.searchedSpans = overrules, 1e9, 60
+	for caller, want := range map[string]bool{"cart-0": false, "cart-1": true} {
+		req.Edges = []rollups.Series{{Client: rollups.Node{Name: caller}, Server: req.Node}}
+		if got := (&finder{Request: req}).prefersSummaries(); got != want {
+			t.Errorf("with calls from %s, summaries are used: %t", caller, got)
 		}
 	}
 }

@@ -179,7 +179,7 @@ func TestErrors(t *testing.T) {
 		says  string // code or reason, then the remedy
 	}{
 		"wrong secret":       {func(_ *testing.T, c *s3.Config) { c.SecretAccessKey = "wrong" }, "SignatureDoesNotMatch…storage.s3.access_key_id"},
-		"wrong key":          {func(_ *testing.T, c *s3.Config) { c.AccessKeyID = "nobody" }, "XAdminUserNotFound…storage.s3.access_key_id"},
+		"wrong key":          {func(_ *testing.T, c *s3.Config) { c.AccessKeyID = "nobody" }, "InvalidAccessKeyId…storage.s3.access_key_id"},
 		"no bucket":          {func(_ *testing.T, c *s3.Config) { c.Bucket = "no-such-bucket" }, "NoSuchBucket…create the bucket"},
 		"wrong region":       {func(_ *testing.T, c *s3.Config) { c.Region = "mars-1" }, "AuthorizationHeaderMalformed…storage.s3.region"},
 		"TLS to a plain one": {func(_ *testing.T, c *s3.Config) { c.Endpoint = strings.Replace(c.Endpoint, "http", "https", 1) }, "HTTP response to HTTPS client…http://"},

@@ -215,6 +215,9 @@ func (r *manifestReport) verify(ctx context.Context, store backend.Store, s *man
 				if e.Thinning != nil && e.Share() == want.Share() && e.Weight() == want.Weight() {
 					want.Thinning = e.Thinning // retention rules judge a block again without rewriting it
 				}
+				if e.Assembly == 0 {
+					want.Assembly = 0 // 0.6.0 drops the field when it writes the manifest
+				}
 				if want.AppliedTombstones = e.AppliedTombstones; !reflect.DeepEqual(e, want) {
 					err = fmt.Errorf("%s disagrees with the manifest", block.MetaObject)
 				}

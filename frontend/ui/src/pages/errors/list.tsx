@@ -135,7 +135,8 @@ export function ApartList({ of, all, range }: { of: Apart; all: ErrorGroups; ran
   const marks = useDeployments(range);
   const [shown, setShown] = useEntryState(of, apartAtFirst);
   const groups = (all[of] ?? []).filter((g) => fits(g, filter));
-  if (groups.length === 0) return null;
+  const cut = of === 'handled' && all.handledCut && <p class="quiet">{all.handledCut}</p>;
+  if (groups.length === 0) return cut || null;
   return (
     <section class="panel" aria-label={apartWords[of].title}>
       <div class="panel-head"><h2>{apartWords[of].title}</h2><p class="quiet">These are in no total, because {apartWords[of].reason}.</p></div>
@@ -146,6 +147,7 @@ export function ApartList({ of, all, range }: { of: Apart; all: ErrorGroups; ran
         </tbody>
       </table>
       {groups.length > shown && <div class="errors-foot"><button type="button" class="button" onClick={() => setShown(shown + batch)}>Show more of {groups.length}</button></div>}
+      {cut && <div class="errors-foot">{cut}</div>}
     </section>
   );
 }
