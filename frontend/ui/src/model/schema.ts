@@ -1952,6 +1952,8 @@ export interface components {
             groups: components["schemas"]["ErrorcountGroup"][];
             /** @description `handled` has the exceptions that were logged in requests that have not failed, the most frequent first. They are in no other count, and their state is `unknown`. One may have the ID of one of `groups`. */
             handled?: components["schemas"]["ErrorcountGroup"][];
+            /** @description `handledCut` says what `handled` may lack although all other counts are exact. */
+            handledCut?: string;
             /** @description `incomplete` says what is missing from the response, or that it is an estimate, in clauses that are separated by semicolons. */
             incomplete?: string;
             /** @description `lacks` has the same as `incomplete`, with a kind for each entry. */

@@ -1,0 +1,1 @@
+import{ho as e}from"./index-DGIccjy3.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};

@@ -1,1 +1,0 @@
-import{fo as e}from"./index-D5XVvAg2.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};
