@@ -222,6 +222,7 @@ func throughGateway(t *testing.T, addr map[string]string) {
 		"tempopb.StreamingQuerier/SearchTagValues": "\x0a\x06secret",
 		"jaeger.api_v2.QueryService/GetTrace":      "\x0a\x10" + strings.Repeat("\x00", 15) + "\x02",
 		"jaeger.api_v3.QueryService/GetTrace":      "\x0a\x012",
+		"jaeger.api_v3.QueryService/GetTraces":     "\x0a\x03\x0a\x012",
 	} {
 		as := func(token, tenant string) string {
 			return streamed(t, queries, "/"+method, []byte(msg), metadata.Pairs("x-scope-orgid", tenant, "authorization", "Bearer "+token))

@@ -295,6 +295,7 @@ func hiddenCalls(at time.Time, spans *told) map[string][]string {
 		add(jaegerapi.ServiceV2+"/GetTrace", message(1, string(b)))
 		add(jaegerapi.ServiceTraceReader+"/GetTraces", message(1, message(1, string(b))))
 		add(jaegerapi.ServiceV3+"/GetTrace", message(1, id))
+		add(jaegerapi.ServiceV3+"/GetTraces", message(1, message(1, id)))
 		add(jaegerapi.ServiceV2+"/ArchiveTrace", message(1, string(b)))
 	}
 	for _, of := range []string{"", message(1, "service-1"), message(3, message(1, "http.route", 2, "value-1")), message(8, int64(5))} {

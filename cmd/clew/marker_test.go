@@ -382,13 +382,15 @@ func (g *oddRequests) jaeger() (method string, msg []byte) {
 	id[15], id[14] = byte(1+g.IntN(20)), 'b'*byte(g.IntN(2))
 	var m interface{ Marshal() ([]byte, error) }
 	now := time.Now()
-	method = g.of("GetTrace", "FindTraces", "FindTraces", "FindTraceSummaries", "GetServices", "GetOperations", "GetDependencies", "ArchiveTrace")
+	method = g.of("GetTrace", "GetTraces", "FindTraces", "FindTraces", "FindTraceSummaries", "GetServices", "GetOperations", "GetDependencies", "ArchiveTrace")
 	switch method {
 	case "GetTrace":
 		if msg = protowire.AppendTag(nil, 1, protowire.BytesType); version == "v3" {
 			return "/jaeger.api_v3.QueryService/GetTrace", protowire.AppendString(msg, hex.EncodeToString(id))
 		}
 		return "/jaeger.api_v2.QueryService/GetTrace", protowire.AppendBytes(msg, id)
+	case "GetTraces":
+		return "/jaeger.api_v3.QueryService/GetTraces", []byte(message(1, message(1, hex.EncodeToString(id))))
 	case "GetOperations":
 		m = &api_v2.GetOperationsRequest{Service: g.of("service-Okapi3a", "x")}
 	case "GetDependencies":

@@ -47,7 +47,7 @@ var intendedDifferences = []intendedDifference{
 }
 
 // unreleasedRoutes are the read routes that the previous release does not have.
-var unreleasedRoutes = []string{}
+var unreleasedRoutes = []string{"gRPC jaeger.api_v3.QueryService/GetTraces"}
 
 // intendedDifference allows some differences between the recorded answers and those of this program.
 // Keep the patterns narrow: whatever they match is no longer checked.

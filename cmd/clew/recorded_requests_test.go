@@ -262,6 +262,7 @@ func recordedRequests() []recordedRequest {
 		}
 	}
 	call("ports.jaeger_query_grpc", jaegerapi.ServiceV3+"/FindTraceSummaries", "", find)
+	call("ports.jaeger_query_grpc", jaegerapi.ServiceV3+"/GetTraces", "", message(1, message(1, failed.String())))
 	call("ports.jaeger_query_grpc", jaegerapi.ServiceV2+"/ArchiveTrace", "", message(1, string(failed[:])))
 	findSpans, findStored := message(1, message(1, from, 2, to, 4, message(1, int64(2)))), message(1, message(1, "payment", 4, from, 5, to, 8, int64(2)))
 	for method, body := range map[string]string{"GetTraces": message(1, message(1, string(failed[:]))), "GetServices": "", "GetOperations": message(1, "orders"),

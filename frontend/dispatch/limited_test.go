@@ -239,6 +239,7 @@ func TestLimitedReaderOfEveryAPI(t *testing.T) {
 		{jaegerapi.ServiceV2, "GetOperations", field(1, "ledger"), false},
 		{jaegerapi.ServiceV2, "GetDependencies", field(1, second(now.Add(-time.Hour))) + field(2, second(now)), false},
 		{jaegerapi.ServiceV3, "GetTrace", field(1, id), true},
+		{jaegerapi.ServiceV3, "GetTraces", field(1, field(1, id)), true},
 		{jaegerapi.ServiceV3, "FindTraces", field(1, times), true},
 		{jaegerapi.ServiceV3, "FindTraceSummaries", field(1, times), false},
 		{jaegerapi.ServiceV3, "GetOperations", field(1, "ledger"), false},

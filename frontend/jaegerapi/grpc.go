@@ -3,6 +3,7 @@ package jaegerapi
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -112,7 +113,7 @@ func (a *API) NewGRPCServer(o ...grpc.ServerOption) *grpc.Server {
 		ServiceV3: {
 			"GetTrace": (*call).traceV3, "FindTraces": (*call).tracesV3, "FindTraceSummaries": (*call).summariesV3,
 			"GetServices": (*call).services, "GetOperations": (*call).operationsV3, "GetDependencies": (*call).dependencies,
-			"FindSpans": (*call).spans,
+			"GetTraces": (*call).tracesByIDV3, "FindSpans": (*call).spans,
 		},
 		ServiceTraceReader: {
 			"GetTraces": (*call).storedTraces, "FindTraces": (*call).findStored, "FindTraceSummaries": (*call).storedSummaries,
@@ -198,19 +199,37 @@ func (c *call) parameters(b []byte) (*api_v2.TraceQueryParameters, request, erro
 	return p, r, nil
 }
 
+// found returns the traces that a request names or searches for, and sends their completeness. It omits
+// those that are unknown, or were deleted after the search.
+func (c *call) found(r request) ([]*trace.Trace, storage.Completeness, error) {
+	whole, _, on, err := c.find(c.ctx, c.tenant, r)
+	if err != nil {
+		return nil, on, err
+	}
+	return slices.DeleteFunc(whole, func(t *trace.Trace) bool { return t == nil }), on, c.sendCompleteness(&on)
+}
+
 // sendFound calls send with each trace that a search finds.
 func (c *call) sendFound(r request, send func(*trace.Trace, bool) error) error {
-	whole, _, on, err := c.find(c.ctx, c.tenant, r)
-	if err == nil {
-		err = c.sendCompleteness(&on)
-	}
+	whole, _, err := c.found(r)
 	for i := 0; i < len(whole) && err == nil; i++ {
-		if whole[i] != nil { // nil if it was deleted after the search
-			err = send(whole[i], r.raw)
-		}
+		err = send(whole[i], r.raw)
 		whole[i] = nil // free memory
 	}
 	return err
+}
+
+// requestedIDs returns the trace IDs of a GetTracesRequest. They are text in api_v3, and bytes in the
+// storage API.
+func (c *call) requestedIDs() ([][]byte, error) {
+	list, _, err := cutFields(c.req, 1)
+	if len(list) > c.cfg.MaxTraceIDs {
+		return nil, frontend.BadParam("trace_ids", "%d IDs, at most %d are accepted (frontend.max_trace_ids)", len(list), c.cfg.MaxTraceIDs)
+	}
+	for i := 0; i < len(list) && err == nil; i++ {
+		list[i], _, err = cutField(list[i], 1)
+	}
+	return list, err
 }
 
 // sendTrace calls send with the requested trace. It ignores the request's time range and always returns

@@ -15,21 +15,15 @@ import (
 // This file has the methods of jaeger.storage.v2 that differ from those of api_v3. With them, Jaeger uses
 // Clew as its remote storage. Traces are sent as stored, because Jaeger adjusts them itself.
 
-// storedTraces serves GetTraces. It omits unknown IDs, and ignores time ranges as sendTrace does.
+// storedTraces serves GetTraces. It omits unknown IDs, and ignores time ranges as sendTrace does. It also
+// ignores max_spans_per_trace, which the schema makes the caller enforce.
 func (c *call) storedTraces() error {
-	queries, _, err := cutFields(c.req, 1)
+	list, err := c.requestedIDs()
 	if err != nil {
 		return err
 	}
-	if len(queries) > c.cfg.MaxTraceIDs {
-		return frontend.BadParam("query", "%d IDs, at most %d are accepted (frontend.max_trace_ids)", len(queries), c.cfg.MaxTraceIDs)
-	}
 	var r request
-	for _, q := range queries {
-		b, _, err := cutField(q, 1)
-		if err != nil {
-			return err
-		}
+	for _, b := range list {
 		if len(b) != 16 && len(b) != 8 {
 			return frontend.BadParam("trace_id", "has %d bytes: want 16", len(b))
 		}
@@ -60,14 +54,10 @@ func (c *call) findStored() error {
 // Jaeger does not pass response metadata on to its users. So in an incomplete answer each trace gets a
 // warning that Jaeger's UI shows, and an incomplete answer without traces is an error.
 func (c *call) sendStored(r request) error {
-	whole, _, on, err := c.find(c.ctx, c.tenant, r)
+	whole, on, err := c.found(r)
 	if err != nil {
 		return err
 	}
-	if err := c.sendCompleteness(&on); err != nil {
-		return err
-	}
-	whole = slices.DeleteFunc(whole, func(t *trace.Trace) bool { return t == nil })
 	if len(whole) == 0 && !on.Complete() {
 		return frontend.NotFoundError(&on)
 	}

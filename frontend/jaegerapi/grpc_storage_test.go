@@ -31,9 +31,9 @@ func base64ID(id trace.ID) string { return base64.StdEncoding.EncodeToString(id[
 func getTraces(ids ...trace.ID) string {
 	var list []string
 	for _, id := range ids {
-		list = append(list, `{"traceId":"`+base64ID(id)+`","startTime":"0001-01-01T00:00:00Z"}`) // how Jaeger says "no time"
+		list = append(list, `{"traceId":"`+base64ID(id)+`","startTimeHint":"0001-01-01T00:00:00Z"}`) // how Jaeger says "no time"
 	}
-	return `{"query":[` + strings.Join(list, ",") + `]}`
+	return `{"traceIds":[` + strings.Join(list, ",") + `]}`
 }
 
 func wireOf(t *testing.T, m proto.Message) []byte {
@@ -115,7 +115,7 @@ func TestStorageAPI(t *testing.T) {
 	}
 
 	for _, q := range [][3]string{
-		{"GetTraces", `{"query":[{"traceId":"AQID"}]}`, "trace_id"},
+		{"GetTraces", `{"traceIds":[{"traceId":"AQID"}]}`, "trace_id"},
 		{"GetTraces", getTraces(make([]trace.ID, 501)...), "frontend.max_trace_ids"},
 		{"GetOperations", `{}`, "service"},
 		{"FindTraces", `{}`, "query"},
@@ -153,8 +153,8 @@ func TestStorageAttributesHaveTypes(t *testing.T) {
 	}
 }
 
-// Jaeger accepts messages of 4 MiB, and joins consecutive chunks to a trace.
-func TestStorageSplitsLargeTraces(t *testing.T) {
+// largeTrace has the ID {7} and 12 spans, which together exceed the 4 MiB that a client accepts in a message.
+func largeTrace() ptrace.Traces {
 	td := ptrace.NewTraces()
 	spans := td.ResourceSpans().AppendEmpty().ScopeSpans().AppendEmpty().Spans()
 	for i := range byte(12) {
@@ -164,7 +164,12 @@ func TestStorageSplitsLargeTraces(t *testing.T) {
 		s.SetStartTimestamp(1_700_000_000e9)
 		s.Attributes().PutStr("long", strings.Repeat("x", 400<<10))
 	}
-	lab := labOf(t, td, trace.Decode(ft.Zipkin()))
+	return td
+}
+
+// Jaeger joins consecutive chunks to a trace.
+func TestStorageSplitsLargeTraces(t *testing.T) {
+	lab := labOf(t, largeTrace(), trace.Decode(ft.Zipkin()))
 	c := &caller{serveGRPC(t, lab, frontend.Options{}), schema(t, ServiceTraceReader)}
 	messages, err := c.ask(t, "GetTraces", getTraces(trace.ID{7}, ft.ZipkinID))
 	if err != nil {

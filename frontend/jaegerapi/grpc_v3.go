@@ -1,6 +1,8 @@
 package jaegerapi
 
 import (
+	"slices"
+
 	"github.com/jaegertracing/jaeger-idl/proto-gen/api_v2"
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -26,6 +28,71 @@ func (c *call) traceV3() error {
 		return err
 	}
 	return c.sendTrace(id, m.RawTraces, c.sendOTLP)
+}
+
+// tracesByIDV3 serves GetTraces. It ignores the time hints as sendTrace does. Clew has no limit of its own
+// on the spans of a trace, so it accepts any max_spans_per_trace.
+func (c *call) tracesByIDV3() error {
+	list, err := c.requestedIDs()
+	if err != nil {
+		return err
+	}
+	if len(list) == 0 {
+		return frontend.BadParam("trace_ids", "is required")
+	}
+	var r request
+	for _, text := range list {
+		id, err := traceID("trace_id", string(text))
+		if err != nil {
+			return err
+		}
+		if slices.Contains(r.ids, id) {
+			return frontend.BadParam("trace_ids", "has %s more than once", id)
+		}
+		r.ids = append(r.ids, id)
+	}
+	whole, on, err := c.found(r)
+	if err == nil && len(whole) == 0 {
+		return frontend.NotFoundError(&on)
+	}
+	raw, maxSpans := varintField(c.req, 2) != 0, varintField(c.req, 3)
+	for i := 0; i < len(whole) && err == nil; i++ {
+		err = c.sendChunks(whole[i], raw, maxSpans)
+		whole[i] = nil // free memory
+	}
+	return err
+}
+
+// sendChunks sends a trace as GetTracesResponses of one chunk each. Unless maxSpans is 0, it leaves out
+// the spans after the first maxSpans.
+func (c *call) sendChunks(t *trace.Trace, raw bool, maxSpans uint64) error {
+	if !raw {
+		t = t.Unshare() // of the whole trace, so that span IDs do not depend on maxSpans
+	}
+	truncated := maxSpans != 0 && uint64(len(t.Spans)) > maxSpans
+	if truncated {
+		keep := make([]bool, len(t.Spans))
+		for i := range maxSpans {
+			keep[i] = true
+		}
+		t = t.Only(keep)
+	}
+	var chunk []byte // held back, because only the last may be marked as truncated
+	send := func() error { return c.sendBytes(appendField(nil, 1, chunk)) }
+	err := t.EachPart(frontend.MaxMessage, func(spans []byte) (err error) {
+		if chunk != nil {
+			err = send()
+		}
+		chunk = appendField(appendField(nil, 1, t.ID[:]), 2, spans)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if truncated {
+		chunk = appendCounts(chunk, 3, 1)
+	}
+	return send()
 }
 
 // parametersV3 parses a search request. Unlike api_v2, it requires a start time.
