@@ -10,5 +10,7 @@ linters:
     rules:
       - path: _test\.go|^integration/harness/
         linters: [errcheck, bodyclose]
+      - text: "SA1019: github.com/klauspost/compress/s2" # S2 is the format of the WAL, of stored state and of messages between releases
+        linters: [staticcheck]
 formatters:
   enable: [gofmt]

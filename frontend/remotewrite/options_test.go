@@ -160,7 +160,7 @@ func TestWeights(t *testing.T) {
 				c.weight = 100.1
 			}
 		})
-		p = w.start(nil)
+		w.start(nil)
 		traffic(100.1, 100.1)
 		// Rounding is no new call: the series end.
 		time.Sleep(idleAfter)

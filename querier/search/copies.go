@@ -32,7 +32,7 @@ func varyingFields(part any) (n int) {
 			return max(varyingFields(e.L), varyingFields(e.R))
 		}
 		n = varyingFields(e.L) + varyingFields(e.R)
-		if n == 1 && e.Op != traceql.OpAnd && !(isLeaf(e.L) && isLeaf(e.R)) { // as in (a || b) = false
+		if n == 1 && e.Op != traceql.OpAnd && (!isLeaf(e.L) || !isLeaf(e.R)) { // as in (a || b) = false
 			return 2
 		}
 	case *traceql.Has:

@@ -51,7 +51,7 @@ func (o *Outcome) Err() error {
 			text.WriteString(": " + remedies[why])
 		}
 		if why == PastRetention && o.age > 0 {
-			text.WriteString(fmt.Sprintf(". --set compactor.retention=%dd keeps the oldest for another week", o.age/(24*time.Hour)+8))
+			fmt.Fprintf(&text, ". --set compactor.retention=%dd keeps the oldest for another week", o.age/(24*time.Hour)+8)
 		}
 	}
 	return errors.New(text.String())

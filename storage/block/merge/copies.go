@@ -76,8 +76,11 @@ const pageColumnBytes = 400
 func (m *merger) pageOf(otlp []byte) (*inputPage, error) {
 	set := columns.New("merged copies", columns.Options{})
 	res, err := set.Append(otlp, 0)
-	if err != nil || res.Rejected != nil {
-		return nil, fmt.Errorf("%w: %v, rejected %v", columns.ErrMalformed, err, res.Rejected)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", columns.ErrMalformed, err)
+	}
+	if res.Rejected != nil {
+		return nil, fmt.Errorf("%w: rejected %v", columns.ErrMalformed, res.Rejected)
 	}
 	in, t := new(inputBlock), m.tables
 	if err := in.shapes.fill(set, t); err != nil {
