@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -42,7 +43,11 @@ func newTruth(t *testing.T, pushes [][]byte) *truth {
 	if o.traces, err = trace.AssembleAll(pushes...); err != nil {
 		t.Fatal(err)
 	}
-	options := frontend.Options{Multitenancy: true}
+	defaults, err := limits.New(limits.DefaultConfig(), limits.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	options := frontend.Options{Multitenancy: true, Limits: defaults}
 	o.tempo = tempoapi.New(frontend.DefaultConfig(), o, o, options)
 	o.jaeger = jaegerapi.New(frontend.DefaultConfig(), o, options)
 	return o
