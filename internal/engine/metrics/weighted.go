@@ -21,6 +21,14 @@ var errProductTooLarge = &traceql.RequestError{Field: "q", Reason: "a value time
 // addWeighted is add for a weighted pipeline.
 func (t *seriesCounter) addWeighted(n int, weights *scan.Weights) error {
 	c := t.chunk
+	if weights.Weights == nil && !t.hasBins && !t.hasSums { // the usual case: a count, and no span is sampled
+		one := weight.SumOf(1)
+		for _, cell := range c.cells[:n] {
+			t.spans[cell]++
+			t.weights[cell].Add(one)
+		}
+		return nil
+	}
 	for i, row := range c.rows[:n] {
 		cell := c.cells[i]
 		w := weights.Of(int(row))
