@@ -12,20 +12,29 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
+// shortestRetention returns a function for the age before which no span of a tenant is removed.
+func (p *process) shortestRetention(component string) (func(tenant.ID) time.Duration, error) {
+	rules, err := retentionfile.Open(p.c.Compactor.RetentionRulesFile, p.component(component))
+	if err != nil {
+		return nil, err
+	}
+	return func(id tenant.ID) time.Duration {
+		policy := retention.Policy{Default: retention.OrForever(p.c.Compactor.RetentionOf(id)), Lists: []retention.Rules{{List: p.c.Compactor.RulesOf(rules.File(), id)}}}
+		return policy.Shortest()
+	}, nil
+}
+
 // buildRemoteWrite sends span metrics to the remote write targets.
 func (p *process) buildRemoteWrite(context.Context) error {
-	rules, err := retentionfile.Open(p.c.Compactor.RetentionRulesFile, p.component("remote_write"))
+	shortest, err := p.shortestRetention("remote_write")
 	if err != nil {
 		return err
 	}
 	counted := traffic.WithFailedConnections{Calls: p.duties.querier, Stored: p.duties.querier, Limits: p.limits}
 	w, err := remotewrite.New(p.c.RemoteWrite, remotewrite.Options{
 		Source: counted, Duties: p.duties.Runner, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, Version: version,
-		Retention: func(id tenant.ID) time.Duration {
-			// Series with attributes are recounted from spans, so lateness must end before any are removed.
-			policy := retention.Policy{Default: retention.OrForever(p.c.Compactor.RetentionOf(id)), Lists: []retention.Rules{{List: p.c.Compactor.RulesOf(rules.File(), id)}}}
-			return policy.Shortest()
-		},
+		// Series with attributes are recounted from spans, so lateness must end before any are removed.
+		Retention: shortest,
 		ReadManifest: func(ctx context.Context, id tenant.ID) (err error) {
 			if p.manifests != nil && p.store.Local() {
 				_, err = p.manifests.Read(ctx, id, time.Hour)

@@ -25,6 +25,9 @@ func (p *process) buildRuler(context.Context) (err error) {
 		Notify: p.notifier(ring.LimitsChanged), StoreProblem: func() error { return p.storeProblem("rules") },
 		MayMigrate: func() bool { return p.writes.Writes().MayMigrate() }}
 	o.Events = p.events(o.Querier)
+	if o.Retention, err = p.shortestRetention("ruler"); err != nil {
+		return err
+	}
 	if p.remoteWrite != nil {
 		o.Record = p.remoteWrite.Record
 	}

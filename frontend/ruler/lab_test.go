@@ -63,6 +63,9 @@ type span struct {
 	query                string // the name of its GraphQL operation
 	threshold            string // of the sampler, as in the trace state
 	code                 int    // of HTTP
+	// The spans with the same trace, if it is not 0, are a root and its child.
+	trace   uint64
+	isChild bool
 	// TraceQL sees only the fact Proxy, and what the code says.
 	facts      derived.Facts
 	httpFailed bool
@@ -231,7 +234,8 @@ func (s *spans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.Met
 	list, c := s.read(id)
 	td := ptrace.NewTraces()
 	for i, sp := range list {
-		if at := uint64(sp.start.UnixNano()); at+uint64(time.Hour) < req.Start || at > req.End+uint64(time.Minute) || !sp.isIn(ctx) {
+		at := uint64(sp.start.UnixNano())
+		if isFar := at+uint64(time.Hour) < req.Start || at > req.End+uint64(time.Minute); isFar && sp.trace == 0 || !sp.isIn(ctx) {
 			continue
 		}
 		rs := td.ResourceSpans().AppendEmpty()
@@ -242,8 +246,16 @@ func (s *spans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.Met
 		out := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
 		var trace pcommon.TraceID
 		binary.BigEndian.PutUint64(trace[8:], uint64(i+1))
+		if sp.trace != 0 {
+			trace = pcommon.TraceID{}
+			binary.BigEndian.PutUint64(trace[:8], sp.trace)
+		}
 		out.SetTraceID(trace)
 		out.SetSpanID(pcommon.SpanID{7: 1})
+		if sp.isChild {
+			out.SetParentSpanID(out.SpanID())
+			out.SetSpanID(pcommon.SpanID{7: 2})
+		}
 		out.SetName(sp.name)
 		out.SetKind(sp.kind)
 		out.Status().SetCode(sp.status)
@@ -332,6 +344,7 @@ type lab struct {
 	unweighted bool     // for the next start
 	patterns   []string // for the next start
 	jaegerUI   bool
+	retention  time.Duration
 	began      time.Time
 	spans      *spans
 	querier    Querier // replaces spans if it is set
@@ -383,7 +396,8 @@ func (l *lab) start(owns func(tenant.ID) bool) (r *Ruler, stop func()) {
 		File: l.cfg.ReceiversFile, Transport: l.transport, Store: l.store, UIOf: l.cfg.UIOf})
 	must(l, err)
 	r, err = New(l.cfg, Options{Notifier: notifier, Limits: tenantLimits, Querier: cmp.Or(l.querier, Querier(l.spans)), PromQL: promeval.DefaultConfig(), Store: l.store, Multitenancy: l.many,
-		Events: l.events, Record: l.record, InEnvironment: inEnvironment, JaegerUI: l.jaegerUI, MayMigrate: func() bool { return !l.hasOlderMember.Load() }})
+		Retention: func(tenant.ID) time.Duration { return l.retention },
+		Events:    l.events, Record: l.record, InEnvironment: inEnvironment, JaegerUI: l.jaegerUI, MayMigrate: func() bool { return !l.hasOlderMember.Load() }})
 	must(l, err)
 	if l.cluster {
 		r.o.Notify = l.notify

@@ -108,7 +108,10 @@ func lastingGap(lacks string) error {
 
 // markDue stores a tally, and marks the evaluations that have missed what it adds.
 func (w *worker) markDue(watched map[string]*watchedRule, tally *late.Tally, isComplete bool, previous arrivals) arrivals {
-	of := w.o.Limits.Of(w.id)
+	of, intact := w.o.Limits.Of(w.id), late.Bound
+	if w.o.Retention != nil && w.o.Retention(w.id) > 0 { // what is left of older traces could raise a false alert
+		intact = min(intact, w.o.Retention(w.id)/2)
+	}
 	w.stateMu.Lock()
 	defer w.stateMu.Unlock()
 	found := arrivals{at: time.Now()}
@@ -130,7 +133,8 @@ func (w *worker) markDue(watched map[string]*watchedRule, tally *late.Tally, isC
 		if rule.readsObjectives && len(previous.changes) > 0 { // their ledgers have these spans by now
 			r = r.Mark(&rule.Rule, previous.changes, previous.at)
 		}
-		w.state.Late[key] = r.Mark(&rule.Rule, found.changes, found.at).MarkSkipped(&rule.Rule, tally, found.at)
+		r = r.Mark(&rule.Rule, found.changes, found.at).MarkSkipped(&rule.Rule, tally, found.at)
+		w.state.Late[key] = r.MarkAged(&rule.Rule, tally, intact, found.at)
 	}
 	return found
 }

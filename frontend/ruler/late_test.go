@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
@@ -278,6 +280,81 @@ func TestRuleOnBurnRateSeesLateCalls(t *testing.T) {
 		l.calls(tenant.Single, -15, -14, 3, lasting(failed, 20))
 		l.wantFiring(7, "A")
 		l.wantFiring(15, "")
+	})
+}
+
+var (
+	parentSpan = span{service: "api", name: "first", kind: ptrace.SpanKindProducer, took: time.Millisecond, trace: 1}
+	childSpan  = span{service: "worker", name: "second", kind: ptrace.SpanKindConsumer, took: time.Millisecond, status: ptrace.StatusCodeError, trace: 1, isChild: true}
+)
+
+const parentsOfFailures = `{ name = "second" && status = error } << { name = "first" } | count_over_time() > 0`
+
+// wantOnce checks that exactly one alert has fired and ended by a minute.
+func (l *lab) wantOnce(r *Ruler, minute int) {
+	l.Helper()
+	l.wantFiring(minute, "")
+	s, err := r.stateOf(l.Context(), tenant.Single)
+	must(l, err)
+	if len(s.History) != 1 {
+		l.Errorf("the history is %+v", s.History)
+	}
+}
+
+// TestLaterRelativeFires has a punctual span decide how one counts that started before the rule, in minute 0.
+func TestLaterRelativeFires(t *testing.T) {
+	for _, c := range []struct {
+		expr, more     string
+		arrives, fires int
+	}{
+		{parentsOfFailures, "", 2, 3},
+		{parentsOfFailures, "", 11, 13},
+		{parentsOfFailures, "", 20 * 60, 23*60 + 1},
+		{parentsOfFailures, "range: 5m", 15, 15 + 1}, // of its five evaluations, three have passed an age
+		{`{ name = "first" && trace:duration > 5m } | count_over_time() > 0`, "", 11, 13},
+	} {
+		testwait.Bubble(t, func(t *testing.T) {
+			l := newLab(t)
+			l.writeAlert(c.expr, c.more)
+			l.began = l.began.Add(-time.Duration(c.arrives-1) * time.Minute)
+			l.calls(tenant.Single, 0, 1, 1, parentSpan)
+			r, _ := l.start(nil)
+			l.wantFiring(c.arrives, "")
+			l.calls(tenant.Single, c.arrives, c.arrives+1, 1, childSpan)
+			l.wantFiring(c.fires, "A")
+			l.wantOnce(r, c.fires+30)
+		})
+	}
+}
+
+// TestEarlierRelativeFires has a parent arrive late, which had ended long before its child. No process runs at the next age.
+func TestEarlierRelativeFires(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.writeAlert(`{ name = "first" } >> { status = error } | count_over_time() > 0`, "")
+		_, stop := l.start(nil)
+		l.calls(tenant.Single, 0, 1, 1, childSpan)
+		l.wantFiring(8, "")
+		stop()
+		l.calls(tenant.Single, -30, -29, 1, parentSpan)
+		l.until(15)
+		r, _ := l.start(nil)
+		l.wantFiring(16, "A")
+		l.wantOnce(r, 70)
+	})
+}
+
+func TestExpiredRelativeRaisesNoAlert(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.retention = time.Hour
+		l.writeAlert(`{ name = "first" } !>> { name = "second" } | count_over_time() > 0`, "")
+		l.calls(tenant.Single, -10, -9, 1, parentSpan)
+		l.calls(tenant.Single, 0, 1, 1, childSpan)
+		l.start(nil)
+		l.wantFiring(50, "")
+		l.spans.do(func() { l.spans.of[tenant.Single] = l.spans.of[tenant.Single][1:] })
+		l.wantFiring(61, "")
 	})
 }
 

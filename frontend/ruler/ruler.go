@@ -88,6 +88,8 @@ type Options struct {
 	Clock *storeclock.Clock
 	// Origin returns "" for a key of the configuration that is not set. If it is nil, a key is set unless it has its default.
 	Origin func(key string) string
+	// Retention returns for how long a tenant keeps all of its spans, or 0 for ever. It may be nil.
+	Retention func(tenant.ID) time.Duration
 	// RetentionDelay is how long a lower bound of the history waits.
 	RetentionDelay time.Duration
 	Multitenancy   bool

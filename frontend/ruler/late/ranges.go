@@ -55,7 +55,7 @@ type Rule struct {
 	// Reach is for how long after its start a span affects the evaluations.
 	Reach time.Duration
 	// Relates is set if a span also decides how the others of its trace count. Those that start during it, or up to a minute
-	// before, are counted again.
+	// before, are counted again at once, and the others by Record.MarkAged.
 	Relates bool
 	// Bound is how far back evaluations can be repeated.
 	Bound time.Duration

@@ -24,6 +24,8 @@ type Record struct {
 	// Due are the evaluations to repeat, in order.
 	Due     []Range               `cbor:",omitempty"`
 	Refuted map[uint64]refutation `cbor:",omitempty"`
+	// Aged is the time of the last MarkAged, in seconds since the Unix epoch.
+	Aged int64 `cbor:",omitempty"`
 	// Error says why late spans could not be counted at the last attempt.
 	Error string `cbor:",omitempty"`
 }
@@ -75,7 +77,7 @@ type News struct {
 // NewRecord returns that of a new rule. If withSpans is not nil, only the evaluations that count its spans are learned.
 func NewRecord(rule *Rule, query uint64, withSpans *Tally, now time.Time) *Record {
 	past := rule.Past(now)
-	r := &Record{Query: query, Known: past, Born: past.Last, Unlearned: union([]Range{past})}
+	r := &Record{Query: query, Known: past, Born: past.Last, Aged: now.Unix(), Unlearned: union([]Range{past})}
 	if withSpans != nil {
 		r.Unlearned = union(rule.affected(withSpans.All(), past))
 	}
@@ -104,11 +106,42 @@ func (r Record) Mark(rule *Rule, changes []Change, at time.Time) *Record {
 			delete(r.Refuted, series)
 		}
 	}
+	r.setDue(due)
+	return r.Forget(past.First)
+}
+
+// setDue leaves out the evaluations whose earlier results are not known. It reorders its argument.
+func (r *Record) setDue(due []Range) {
 	r.Due = union(due)
 	for _, unlearned := range r.Unlearned {
 		r.Due = subtract(r.Due, unlearned)
 	}
-	return r.Forget(past.First)
+}
+
+// ages are those at which each evaluation of a rule that relates spans is repeated. A tally knows no traces, so any span
+// may be the relative of one that started hours before or after it. To repeat the whole day each minute would cost 1,440
+// times as much as the rule. This way, an alert is at most three times as late as the relative.
+var ages = [...]time.Duration{2 * time.Minute, 5 * time.Minute, 12 * time.Minute, 25 * time.Minute, time.Hour, 3 * time.Hour, 8 * time.Hour, 23 * time.Hour}
+
+// MarkAged returns a record in which those evaluations are due that count spans, and have reached one of the ages since
+// the last call. It leaves out the ages above oldest.
+func (r Record) MarkAged(rule *Rule, t *Tally, oldest time.Duration, at time.Time) *Record {
+	if !rule.Relates {
+		return &r
+	}
+	before, now := time.Unix(r.Aged, 0), time.Unix(at.Unix(), 0)
+	counting := *rule
+	counting.Relates = false
+	spans, due := t.All(), slices.Clone(r.Due)
+	for _, age := range ages {
+		if age <= oldest {
+			first := max(rule.Number(before.Add(-age))+1, rule.Number(now.Add(-oldest)), r.Known.First)
+			due = append(due, counting.affected(spans, Range{First: first, Last: min(rule.Number(now.Add(-age)), rule.Past(at).Last)})...)
+		}
+	}
+	r.Aged = at.Unix()
+	r.setDue(due)
+	return &r
 }
 
 // MarkSkipped does the same for the evaluations that have failed or were left out, unless they had no spans to count. An
@@ -223,8 +256,15 @@ func (r Record) Revise(rule *Rule, evaluations Range, results Results, now time.
 	for series, points := range results {
 		lasting := next.Found[series].lasting(rule)
 		for _, p := range points {
-			if contains(lasting, p.Number) && !r.Hushes(series, p.Value, now) && r.isNews(rule, series, p) {
+			if r.Hushes(series, p.Value, now) || !r.isNews(rule, series, p) {
+				continue
+			}
+			if contains(lasting, p.Number) {
 				news[series] = News{p, news[series].Length + rule.Step}
+			}
+			// The evaluation before may count the same span, and would fire once more at its next age.
+			if before := p.Number - 1; rule.Relates && p.Number == evaluations.First && before >= r.Known.First {
+				next.setDue(append(slices.Clone(next.Due), Range{First: before, Last: before}))
 			}
 		}
 	}

@@ -5,6 +5,7 @@
 //
 // Nothing stores when a span has arrived. So one query a minute tallies the tenant's spans by their start, and shows
 // which minutes have changed. Only the evaluations that have counted such a minute are repeated, whatever their language.
+// Those of a rule that relates spans are also repeated at some fixed ages.
 // A Record knows what they found before, and tells what is new.
 //
 // Tallies and records are stored as CBOR, so their fields must keep their names, types and order. They are immutable.
