@@ -168,7 +168,7 @@ func (c *counter) skipIfUnchanged(ctx context.Context, to rollups.Minute) bool {
 	from, to := c.edges[tiers], max(to, c.edges[0])
 	if from < to {
 		spans, gap, err := c.countSpans(blocklist.WithMaxAge(ctx, 2*recountInterval), from, to)
-		if err != nil || gap != nil || !sameCount(spans, c.spans(lastMinute)+c.spans(hours)+c.spans(days)) {
+		if err != nil || gap != nil || !c.hasCounted(spans, lastMinute, hours, days) {
 			return false
 		}
 	}
@@ -178,11 +178,27 @@ func (c *counter) skipIfUnchanged(ctx context.Context, to rollups.Minute) bool {
 	return true
 }
 
+// spanCount has the errors too, because a span can be replaced by a copy that has failed.
+type spanCount struct{ calls, errors float64 }
+
+// hasCounted reports whether some tiers add up to a count.
+func (c *counter) hasCounted(want spanCount, in ...int) bool {
+	var sum spanCount
+	for _, tier := range in {
+		own := c.spans(tier)
+		sum.calls += own.calls
+		sum.errors += own.errors
+	}
+	return sameCount(sum.calls, want.calls) && sameCount(sum.errors, want.errors)
+}
+
 // countSpans returns the number of spans in some minutes.
-func (c *counter) countSpans(ctx context.Context, from, to rollups.Minute) (spans float64, gap, err error) {
+func (c *counter) countSpans(ctx context.Context, from, to rollups.Minute) (spans spanCount, gap, err error) {
 	a, gap, err := c.query(ctx, &rollups.Request{Subject: rollups.Operations, From: from, To: to, Step: uint32(to - from), Weighted: c.options.has(withWeights)})
 	for i := 0; err == nil && i < len(a.Series); i++ {
-		spans += a.Series[i].Total().Calls
+		total := a.Series[i].Total()
+		spans.calls += total.Calls
+		spans.errors += total.Errors
 	}
 	return spans, gap, err
 }
@@ -198,7 +214,7 @@ func (c *counter) review(ctx context.Context, tier int, thorough bool) error {
 	if err != nil && !isRefusal(err) {
 		return err
 	}
-	changed := err != nil || !sameCount(spans, c.spans(tier)) || thorough && slices.ContainsFunc(c.entries, func(e *entry) bool { return e.inherits&(1<<tier) != 0 })
+	changed := err != nil || !c.hasCounted(spans, tier) || thorough && slices.ContainsFunc(c.entries, func(e *entry) bool { return e.inherits&(1<<tier) != 0 })
 	if !changed && !thorough && c.otherGraph&(1<<tier) == 0 {
 		return gap
 	}

@@ -116,7 +116,7 @@ func (f *feed) round(ctx context.Context, at time.Time) error {
 	if err != nil {
 		return err
 	}
-	f.settleVirtualNodes()
+	f.settleMoves()
 	f.fitState()
 	var switched []*entry // that get other kinds of histograms
 	if f.kinds != kindsBefore {
@@ -241,7 +241,7 @@ func (f *feed) countOnce(ctx context.Context, at time.Time) (out countResult, er
 	}
 	note(&f.lateErrors, "late", f.lookBack(ctx, f.rounds, f.w.latenessOf(f.tenant)))
 	f.rounds++
-	if wanted := target.Exemplars == nil || *target.Exemplars; wanted && to > last && f.spans(lastMinute) > 0 && f.isFresh(at.UnixMilli()) {
+	if wanted := target.Exemplars == nil || *target.Exemplars; wanted && to > last && f.spans(lastMinute).calls > 0 && f.isFresh(at.UnixMilli()) {
 		out.exemplars, err = f.exemplars(ctx, to-1)
 		note(&f.exemplarErrors, "exemplars", err)
 	}

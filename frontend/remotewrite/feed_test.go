@@ -214,6 +214,23 @@ func TestSpansADayLate(t *testing.T) {
 	})
 }
 
+// TestLateSpansSurviveAKill has a process die before it has looked for them. One started before the backfill.
+func TestLateSpansSurviveAKill(t *testing.T) {
+	inBubble(t, "", func(w *world) {
+		p := w.start(nil)
+		time.Sleep(24*time.Hour + time.Minute)
+		for _, late := range []time.Duration{3 * time.Hour, 23*time.Hour + 30*time.Minute, 25 * time.Hour} {
+			w.add(span("late", time.Now().Add(-late)))
+		}
+		time.Sleep(7 * time.Minute)
+		w.wantIncrease(0, calls)
+		p.kill()
+		w.start(nil)
+		time.Sleep(8 * time.Minute)
+		w.wantIncrease(2, calls)
+	})
+}
+
 // TestExpiry: spans that are gone stay counted, and do not eat up those that come.
 func TestExpiry(t *testing.T) {
 	inBubble(t, "", func(w *world) {

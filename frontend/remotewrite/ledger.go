@@ -41,7 +41,7 @@ type entry struct {
 	bytes     int     // what it counts in ledger.bytes
 	claimed   float64 // the calls that it was added for, which may be in an overflow's total
 	successor *entry  // the overflow that took over when it was evicted
-	// owes has the calls that a virtual node has counted for other edges; see moves.go.
+	// owes has the calls that it has counted for other entries; see moves.go.
 	owes []change
 }
 
@@ -236,10 +236,11 @@ func (l *ledger) age(tier int, to rollups.Minute, tables ...*table) {
 }
 
 // spans returns the number of spans that were counted in a tier.
-func (l *ledger) spans(tier int) (n float64) {
+func (l *ledger) spans(tier int) (n spanCount) {
 	for _, e := range l.entries {
 		if e.subject == rollups.Operations {
-			n += e.tier[tier].calls()
+			n.calls += e.tier[tier].calls()
+			n.errors += e.tier[tier].classic[atErrors]
 		}
 	}
 	return n

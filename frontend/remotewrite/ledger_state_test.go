@@ -120,7 +120,7 @@ func TestGrownHistogramsAreSaved(t *testing.T) {
 	l.fitState()
 	saveLedger(t, l)
 	small := slices.DeleteFunc(slices.Clone(l.entries), func(e *entry) bool { return valueOf(e.labels, "service") != "small" })
-	if len(small) != 20 || len(l.entries) < 500 || l.spans(days) != 1000*1000 {
-		t.Errorf("%d entries are left with %v calls, and %d of the small service", len(l.entries), l.spans(days), len(small))
+	if len(small) != 20 || len(l.entries) < 500 || l.spans(days).calls != 1000*1000 {
+		t.Errorf("%d entries are left with %v calls, and %d of the small service", len(l.entries), l.spans(days).calls, len(small))
 	}
 }

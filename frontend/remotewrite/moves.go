@@ -13,8 +13,10 @@ import (
 // was counted, and the other series does not get it. Only counts are known, so a move is a loss of one entry and a gain
 // of another.
 //
-// A server whose spans are always late would then never get a call. So a virtual node owes the calls that it has kept,
-// and its next calls count for their edges instead. Debts are not saved, because no sum depends on them.
+// A server whose spans are always late would then never get a call, and jobs that are also sent at their start would never
+// fail. So a virtual node, or a series of an operation, owes the calls that it has kept, and its next calls count for the
+// right series instead. To send those at once would count a call twice if no next one comes. Debts are not saved, because
+// no sum depends on them.
 
 // change is a difference in the counters of an entry.
 type change struct {
@@ -149,9 +151,17 @@ func matchLoss(from change, to []change, at int, moved func(lost, gained change)
 	return to
 }
 
-// keepMoved records the debt of a virtual node for a move that is in no total.
+// mayOwe reports whether the next calls of an entry can stand in for those that have moved to another.
+func (e *entry) mayOwe(to *entry) bool {
+	if e.subject == rollups.Operations {
+		return e.level == ownSeries && to.level == ownSeries && e.labelsNamed(sameName) == to.labelsNamed(sameName)
+	}
+	return e.isVirtual() && to.isDirect() && e.labelsNamed(sameClient) == to.labelsNamed(sameClient)
+}
+
+// keepMoved records the debt for a move that is in no total.
 func keepMoved(lost, gained change) {
-	if !lost.isVirtual() || !gained.isDirect() || lost.labelsNamed(sameClient) != gained.labelsNamed(sameClient) {
+	if !lost.mayOwe(gained.entry) {
 		return
 	}
 	if i := slices.IndexFunc(lost.owes, func(c change) bool { return c.entry == gained.entry }); i >= 0 {
@@ -179,12 +189,12 @@ func (l *ledger) mayTakeOlderCalls(t *table) bool {
 	})
 }
 
-// settleVirtualNodes is called before the totals are sent. It finds the moves from one tier to another, which no refresh
-// sees whole, and pays the debts of virtual nodes.
-func (l *ledger) settleVirtualNodes() {
+// settleMoves is called before the totals are sent. It pays debts, and finds the moves of edges from one tier to another,
+// which no refresh sees whole.
+func (l *ledger) settleMoves() {
 	var unsent []change
 	for _, e := range l.entries {
-		if e.isVirtual() && len(e.owes) > 0 {
+		if len(e.owes) > 0 {
 			l.repay(e)
 		}
 	}
@@ -202,7 +212,7 @@ func (l *ledger) settleVirtualNodes() {
 	}, sameEnds, sameClient)
 }
 
-// repay gives the calls of a virtual node that are not sent yet to the edges that it owes.
+// repay gives the calls of an entry that are not sent yet to those that it owes.
 func (l *ledger) repay(e *entry) {
 	unsent := changeOf(e, e.sent, e.total)
 	e.owes = slices.DeleteFunc(e.owes, func(debt change) bool {

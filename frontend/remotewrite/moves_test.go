@@ -185,6 +185,28 @@ func TestLaterCopyOfASpan(t *testing.T) {
 	}
 }
 
+// TestJobsThatAreSentAtTheirStart has every other job fail. Each failure is sent in place of a later start.
+func TestJobsThatAreSentAtTheirStart(t *testing.T) {
+	inBubble(t, "histograms: both", func(w *world) {
+		w.start(nil)
+		for i := range 7 {
+			job := span("job", time.Now())
+			w.add(job)
+			time.Sleep(4 * time.Minute)
+			w.change(func() {
+				if job.duration = 4 * time.Minute; i%2 == 1 {
+					job.failed, job.key.Status = true, 2
+				}
+			})
+			time.Sleep(6 * time.Minute)
+			for _, metric := range []string{calls, latency, "latency_count"} {
+				w.wantIncrease(float64(i+1), metric)
+				w.wantIncrease(float64(i/2), metric, "STATUS_CODE_ERROR")
+			}
+		}
+	})
+}
+
 // TestCallsThatWereSentTwice loads a ledger as 0.6.0 leaves it after a late server. New calls must not make up for that.
 func TestCallsThatWereSentTwice(t *testing.T) {
 	inBubble(t, "", func(w *world) {
