@@ -129,7 +129,7 @@ func (s *spans) collect(to map[string]*exemplarSeries, list []traceql.Series, ma
 				x.Value = 1 // what the span adds to a counter
 			}
 			set := b.Labels()
-			if slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(set.Get(m.Name)) }) {
+			if slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !promeval.Matches(m, set.Get(m.Name)) }) {
 				continue
 			}
 			key := set.String()

@@ -143,7 +143,7 @@ func (q *query) readEvents(ctx context.Context, matchers []*labels.Matcher, from
 		}
 		for _, e := range events {
 			own := labelsOfEvent(metric, e)
-			differs := func(m *labels.Matcher) bool { return !m.Matches(own.Get(m.Name)) }
+			differs := func(m *labels.Matcher) bool { return !Matches(m, own.Get(m.Name)) }
 			e.To = min(e.To, q.now.UnixMilli()+1)
 			if max(e.From, from) < min(e.To, to) && !slices.ContainsFunc(matchers, differs) {
 				key := own.String()

@@ -238,7 +238,7 @@ func (c *catalog) namesOwn(matchers []*labels.Matcher) bool {
 // accepts reports whether value satisfies all matchers for the named label.
 func accepts(matchers []*labels.Matcher, name, value string) bool {
 	for _, m := range matchers {
-		if m.Name == name && !m.Matches(value) {
+		if m.Name == name && !Matches(m, value) {
 			return false
 		}
 	}

@@ -95,7 +95,7 @@ type Engine struct {
 }
 
 // Parser reads PromQL as an Engine does.
-var Parser = parser.NewParser(parser.Options{})
+var Parser parser.Parser = repairedParser{parser.NewParser(parser.Options{})}
 
 // subqueryStep is the default step of a subquery.
 const subqueryStep = time.Minute
@@ -162,7 +162,7 @@ const maxOperators = 2000
 // CheckSize returns an *Error if a query is too large to parse. Engine calls it for every query.
 func CheckSize(text string) error {
 	var item parser.Item
-	for l, n := parser.Lex(text), 0; item.Typ != parser.EOF && item.Typ != parser.ERROR; {
+	for l, n := parser.Lex(escapeRepaired(text)), 0; item.Typ != parser.EOF && item.Typ != parser.ERROR; {
 		if l.NextItem(&item); item.Typ.IsOperator() || item.Typ == parser.LEFT_PAREN || item.Typ == parser.LEFT_BRACKET {
 			if n++; n > maxOperators {
 				return errorf(http.StatusBadRequest, "parameter query: has more than %d operators and parentheses: divide it", maxOperators)
