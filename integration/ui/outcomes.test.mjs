@@ -140,7 +140,45 @@ test('Explore follows the outcomes that the tenant has set', async (t) => {
   await settled(f.page, '.explore-metrics table');
   assert.equal(await f.page.getByLabel('Measure').inputValue(), 'errors');
   assert.equal((await tableOf(f.page.locator('.explore-metrics table'))).library.Highest, '50 %');
+
+  await f.open('/search?service=library&tags=error%3Dtrue', {}, clew.ui);
+  await f.page.getByRole('heading', { name: '3 traces', exact: true }).waitFor();
+  await f.page.getByRole('link', { name: 'Open in Explore' }).click();
+  await settled(f.page, '.explore-matches tbody');
+  assert.deepEqual(await durations(f.page.locator('.explore-matches tbody tr')), [404, 404, 404]);
   await f.leave();
+});
+
+test('a measure that is picked in Explore counts by weights, as the page does', async (t) => {
+  const clew = await startClew();
+  t.after(() => clew.stop());
+  const all = spans();
+  const at = Date.now() - 20 * 60e3;
+  for (let i = 0; i < 12; i++) all.add({ service: 'sampled', trace: traceID('f', i), at, took: 5, ...(i < 2 ? { error: 'no' } : { traceState: 'ot=th:c' }) });
+  await clew.push(all.otlp());
+
+  await f.open('/explore', {}, clew.ui);
+  await f.page.getByText('42 spans').first().waitFor();
+  for (const [measure, row, highest] of [['errors', 'Error ratio', '4.8 %'], ['count', 'count_over_time', '42']]) {
+    await f.page.getByLabel('Measure').selectOption(measure);
+    await f.page.getByRole('rowheader', { name: row, exact: true }).waitFor();
+    assert.equal((await tableOf(f.page.locator('.explore-metrics table')))[row].Highest, highest);
+  }
+  await f.leave();
+});
+
+test('Traces and Explore both include the start of the range, and exclude its end', async () => {
+  const all = spans();
+  const start = Date.now() - 10 * 60e3;
+  const end = start + 90e3;
+  for (const [i, at] of [start - 1, start, end - 1, end].entries()) all.add({ service: 'edges', trace: traceID('ed', i), at, took: 5 });
+  await f.clew.push(all.otlp());
+
+  await f.open(`/search?service=edges&start=${start}000&end=${end}000`);
+  await settled(f.page, 'a.trace-row');
+  assert.deepEqual(await f.page.locator('a.trace-row').evaluateAll((rows) => rows.map((row) => row.dataset.trace)), [traceID('ed', 2), traceID('ed', 1)]);
+  await f.page.getByRole('link', { name: 'Open in Explore' }).click();
+  await f.page.locator('.explore-heat .panel-head').getByText('2 spans').waitFor();
 });
 
 test('the trace page says so if it lacks the outcomes', async () => {

@@ -244,14 +244,14 @@ test('Explore writes the query for a measure and a grouping', async () => {
   await click('option', 'resource.service.version');
   const by = 'rate() by (resource.service.version)';
   await page.getByRole('rowheader', { name: '1.13.0' }).waitFor();
-  assert.equal(await field('TraceQL query').inputValue(), `({ ${cart} && span:outcome = "failed" } | ${by}) / ({ ${cart} } | ${by})`);
+  assert.equal(await field('TraceQL query').inputValue(), `({ ${cart} && span:outcome = "failed" } | ${by}) / ({ ${cart} } | ${by}) with (extrapolate=true)`);
   assert.match(await page.getByRole('row', { name: '1.13.0' }).innerText(), /\d\d %/);
   await inspect('explore');
 
   await page.getByRole('button', { name: /^Remove operation/ }).click();
   await field('Measure').selectOption('p95');
   await page.waitForURL(/quantile/);
-  assert.equal(param('q'), '{ resource.service.name = "cart" } | quantile_over_time(duration, 0.95) by (resource.service.version)');
+  assert.equal(param('q'), '{ resource.service.name = "cart" } | quantile_over_time(duration, 0.95) by (resource.service.version) with (extrapolate=true)');
   await page.reload();
   assert.deepEqual([await field('Measure').inputValue(), await field('grouped by').inputValue()], ['p95', 'resource.service.version']);
 

@@ -102,7 +102,7 @@ test('what is asked of the API', () => {
     service: 'a', operation: '', attributes: { x: '1' }, values: [], startMin: now - 3600e3, startMax: undefined, durationMin: '1ms', durationMax: '', q: '', anywhere: true, limit: 100,
   });
   const fixed = checkForm({ ...emptyForm, lookback: 'custom', start: 1_600_000_000_000_999, end: 1_600_000_001_000_001 }, now).query!;
-  assert.deepEqual([fixed.startMin, fixed.startMax], [1_600_000_000_000, 1_600_000_001_000]);
+  assert.deepEqual([fixed.startMin, fixed.startMax], [1_600_000_000_000, 1_600_000_000_999]);
 });
 
 test('a search in words', () => {

@@ -75,6 +75,7 @@ export function checkForm(f: SearchForm, now: number): Checked {
   else if (range.from >= range.to) errors.end = 'The end of the time range must be after its start.';
 
   if ('error' in tags || !range || Object.keys(errors).length > 0) return { errors, query: null };
+  const startMin = Math.floor(range.from / 1000);
   return {
     errors: null,
     query: {
@@ -82,9 +83,9 @@ export function checkForm(f: SearchForm, now: number): Checked {
       operation: f.operation.trim(),
       attributes: tags.tags,
       values: tags.values,
-      // The last millisecond is included in full.
-      startMin: Math.floor(range.from / 1000),
-      startMax: range.open ? undefined : Math.floor(range.to / 1000),
+      startMin,
+      // As on the other pages, the range is in whole milliseconds, and excludes its end.
+      startMax: range.open ? undefined : Math.max(Math.floor(range.to / 1000) - 1, startMin),
       durationMin: min ? apiDuration(f.minDuration) : '',
       durationMax: max ? apiDuration(f.maxDuration) : '',
       q: f.q.trim(),

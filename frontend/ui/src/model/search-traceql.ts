@@ -8,9 +8,10 @@ import { spell, splitAt, words } from './traceql-tokens';
 
 type Conditions = Omit<SummaryQuery, 'startMin' | 'limit'>;
 
-/** Converts a search to readable TraceQL. found lists the scopes in which the results had the tags.
+/** Converts a search to readable TraceQL. found lists the scopes in which the results had the tags, and
+ * failed is the condition for "Errors only".
  * Returns '' for the tags edge.* and span.role in alert links, which only the server can translate. */
-export function searchTraceQL(q: Conditions, found: FoundValue[]): string {
+export function searchTraceQL(q: Conditions, found: FoundValue[], failed = failedCondition(true)): string {
   if (Object.keys(q.attributes ?? {}).some((key) => key.startsWith('edge.') || key === 'span.role')) return '';
   const operation = [
     q.service === 'unknown-service' ? `(${ofService(q.service)} || !(resource.service.name != ""))` : q.service ? ofService(q.service) : '',
@@ -18,7 +19,7 @@ export function searchTraceQL(q: Conditions, found: FoundValue[]): string {
   ];
   const duration = q.anywhere ? 'trace:duration' : 'duration';
   const durations = [q.durationMin ? `${duration} >= ${q.durationMin}` : '', q.durationMax ? `${duration} <= ${q.durationMax}` : ''];
-  const attributes = [...Object.entries(q.attributes ?? {}).map(([key, value]) => ofTag(key, value, found)), ...(q.values ?? []).map((value) => `has(${quote(value)})`)];
+  const attributes = [...Object.entries(q.attributes ?? {}).map(([key, value]) => ofTag(key, value, found, failed)), ...(q.values ?? []).map((value) => `has(${quote(value)})`)];
   const given = spell(words(q.q ?? '')) || spanset();
   if (!q.anywhere) return narrow(given, spanset(...operation, ...durations, ...attributes));
   const sets = [given, spanset(...operation), ...attributes.map((c) => spanset(c))].filter((s) => s !== spanset());
@@ -67,9 +68,9 @@ function withConditions(start: SearchForm, conditions: string[]): SearchForm {
 
 /** Converts one tag. tag() has exactly the semantics of a search tag, and is used where a plain comparison would
  * miss these traces. */
-function ofTag(key: string, value: string, found: FoundValue[]): string {
+function ofTag(key: string, value: string, found: FoundValue[], failed: string): string {
   const foundIn = (...scopes: string[]): boolean => found.some((f) => scopes.some((s) => f.key === `${s}.${key}`));
-  if (key === 'error' && value === 'true') return failedCondition(true);
+  if (key === 'error' && value === 'true') return failed;
   const field = fieldOf(key, value);
   if (!key || key.startsWith('otel.') || value.startsWith('[') || foundIn('event', 'instrumentation') || (field && foundIn('span', 'resource'))) {
     return `tag(${quote(key)}, ${quote(value)})`;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { measureKeys, measureQuery, readMeasure, takesField } from './traceql-measure';
+import { measureKeys, measureQuery, readMeasure, takesField, withWeights } from './traceql-measure';
 import { fieldsOf } from './traceql-query';
 
 test('a picked measure is read back', () => {
@@ -34,4 +34,10 @@ test('a typed query is a measure only if it means the same', () => {
 test('a grouping may have several fields', () => {
   assert.equal(fieldsOf('name,resource.service.name , span."a, b", user name,'), 'name, resource.service.name, span."a, b", ."user name"');
   assert.equal(fieldsOf(' '), '');
+});
+
+test('weights join the other hints, and leave a typed choice alone', () => {
+  assert.equal(withWeights('{ } | rate()'), '{ } | rate() with (extrapolate=true)');
+  assert.equal(withWeights('{ } | rate() with (exemplars=0)'), '{ } | rate() with (exemplars=0, extrapolate=true)');
+  for (const typed of ['{ } | rate() with (extrapolate=false)', '{ } | rate() with (extrapolate=true)']) assert.equal(withWeights(typed), typed);
 });

@@ -45,6 +45,14 @@ export function measureQuery({ spans, measure, field, by, failed = failedConditi
   return hints ? `${query} ${hints}` : query;
 }
 
+/** Adds the hint that weighs sampled spans to a query, unless it already says whether to. */
+export function withWeights(query: string): string {
+  const tokens = words(query);
+  const hints = splitAt(tokens, 'with')[1] ?? [];
+  if (hints.some((t) => t.text === 'extrapolate')) return query;
+  return hints.length > 0 ? `${spell(tokens.slice(0, -1))}, extrapolate=true)` : `${spell(tokens)} with (extrapolate=true)`;
+}
+
 /** Makes queries comparable that differ only in spaces, comments, or in .5 and 0.5. */
 const normal = (query: string): string => words(query).map((t) => (t.kind === 'number' ? t.text.replace(/^\./, '0.') : t.text)).join(' ');
 

@@ -6,7 +6,7 @@ import { failuresIn } from '../../api/totals';
 import { href } from '../../state/router';
 import { writeAddress } from '../../model/search-address';
 import { formOfTraceQL } from '../../model/search-traceql';
-import { defaultField, measureKeys, measureQuery, measures, takesField, type Measured } from '../../model/traceql-measure';
+import { defaultField, measureKeys, measureQuery, measures, takesField, withWeights, type Measured } from '../../model/traceql-measure';
 import { fieldOf, fieldsOf } from '../../model/traceql-query';
 
 /** Picks a measure and a grouping. Like the filter chips it has no state: each change rewrites the query. */
@@ -14,7 +14,9 @@ export function MeasurePicker({ scene, measured }: { scene: Scene; measured?: Me
   const { parts: { spans, metrics }, range } = scene;
   const show = async (m: Measured): Promise<void> => {
     const failed = m.measure === 'errors' ? failuresIn(await scene.counting) : undefined;
-    change({ q: measureQuery({ ...m, failed }), by: '', rows: '' });
+    const query = measureQuery({ ...m, failed });
+    // Also if no span is sampled yet, because the query outlasts its time range. Distinct values cannot be weighed.
+    change({ q: m.measure === 'distinct' ? query : withWeights(query), by: '', rows: '' });
   };
   const pick = (key: string): void => {
     const measure = measureKeys.find((k) => k === key);

@@ -15,7 +15,7 @@ import { serviceColors } from '../../model/colors';
 import { drawnTime, lengthOf, type Columns } from '../../model/columns';
 import { formatDuration, groupDigits, plural } from '../../model/format';
 import { callsOf, quantityOf, ranked, textAmong, valueText, type Series } from '../../model/series';
-import { measures, readMeasure } from '../../model/traceql-measure';
+import { measures, readMeasure, withWeights } from '../../model/traceql-measure';
 import { isDuration } from '../../model/traceql-query';
 import { spell, splitAt, words } from '../../model/traceql-tokens';
 
@@ -63,15 +63,13 @@ function unitOf(query: string): Unit {
 
 /** A query runs as it was typed. This says whether it weighs the sampled spans of the time range. */
 function Weighting({ query }: { query: string }) {
-  const tokens = words(query);
-  const hints = splitAt(tokens, 'with')[1] ?? [];
+  const hints = splitAt(words(query), 'with')[1] ?? [];
   const at = hints.findIndex((t) => t.text === 'extrapolate');
   if (at >= 0 && hints[at + 2]?.text === 'true') return <p class="explore-note quiet">Some spans are sampled, so these are estimates.</p>;
-  const hinted = hints.length > 0 ? `${spell(tokens.slice(0, -1))}, extrapolate=true)` : `${spell(tokens)} with (extrapolate=true)`;
   return (
     <p class="explore-note quiet">
       Some spans in this time range are sampled, and this query counts only stored spans.{' '}
-      {at < 0 && <button type="button" class="explore-link" onClick={() => change({ q: hinted })}>Estimate the traffic before sampling</button>}
+      {at < 0 && <button type="button" class="explore-link" onClick={() => change({ q: withWeights(query) })}>Estimate the traffic before sampling</button>}
     </p>
   );
 }

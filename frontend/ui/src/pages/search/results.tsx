@@ -104,7 +104,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
     if (!area) return;
     onSearch({
       ...found.form, lookback: 'custom',
-      start: Number(area.from / 1000n), end: Number(area.to / 1000n) + 1,
+      start: Number(area.from / 1000n), end: (Number(area.to / 1_000_000n) + 1) * 1000,
       minDuration: roundDuration(Math.max(0, area.shortest), 'floor'), maxDuration: roundDuration(area.longest, 'ceil'),
     });
   };

@@ -3,6 +3,7 @@ import type { Answer, APIError } from '../../api/http';
 import { useOutdated } from '../../api/outdated';
 import { getPasted, getSummaries } from '../../api/summaries';
 import { getSummariesByID } from '../../api/summaries-by-id';
+import { getCounting, type Counting } from '../../api/totals';
 import { currentEnvironment, currentLocation } from '../../state/router';
 import { useStore } from '../../state/store';
 import { hidesOwnService } from '../../components/tenant';
@@ -92,6 +93,8 @@ export function useSearch(address: SearchAddress, version: string): Search {
   };
 }
 
+type Listed = Listing & Pick<Counting, 'overruled'>;
+
 async function find(
   address: SearchAddress, key: string, signal: AbortSignal, onStep: (to: Covered) => void, onNewest: ((found: Answer<Found>) => void) | null,
 ): Promise<Answer<Found>> {
@@ -112,11 +115,16 @@ async function find(
   }
   const ofOthers = hidesOwnService.get() && ![form.service, form.operation, form.tags, form.q].some((v) => v.trim());
   const asked = ofOthers ? { ...query, q: otherSpans } : query;
-  const ofListing = ({ value, incomplete }: Answer<Listing>): Answer<Found> => {
+  const counting = query.attributes?.error === 'true' ? getCounting({ from: Math.max(query.startMin, 0), to: query.startMax === undefined ? at : query.startMax + 1 }) : undefined;
+  const ask = async (startMin: number, s: AbortSignal): Promise<Answer<Listed>> => {
+    const answer = await getSummaries({ ...asked, startMin }, s);
+    return { ...answer, value: { ...answer.value, overruled: (await counting)?.overruled } };
+  };
+  const ofListing = ({ value, incomplete }: Answer<Listed>): Answer<Found> => {
     // If the user has asked for no span, none is shown as the match.
     const list = ofOthers ? value.traces.map((t) => ({ ...t, match: undefined })) : value.traces;
     const keys = ofOthers ? [] : value.keys;
-    return { value: { ...common, list, keys, more: value.more, traceQL: searchTraceQL(asked, keys) }, incomplete };
+    return { value: { ...common, list, keys, more: value.more, traceQL: searchTraceQL(asked, keys, value.overruled) }, incomplete };
   };
-  return ofListing(await newestFirst(query, signal, (startMin, s) => getSummaries({ ...asked, startMin }, s), onNewest && ((a) => onNewest(ofListing(a)))));
+  return ofListing(await newestFirst(query, signal, ask, onNewest && ((a) => onNewest(ofListing(a)))));
 }
