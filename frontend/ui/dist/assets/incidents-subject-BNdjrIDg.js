@@ -1,1 +1,0 @@
-import{ho as e}from"./index-DGIccjy3.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};
