@@ -23,6 +23,8 @@ func TestReleasedRemoteWrite(t *testing.T) {
 		old:     harness.RemoteWriteTo(t, "{"+keys+"}", 2*time.Second),
 		present: harness.RemoteWriteTo(t, "{"+keys+", name_label: span_name}", 2*time.Second),
 	}
+	// Both count by weights. Otherwise 0.6.0 sees a changed setting, and looks for no late spans in earlier minutes.
+	targets[old] = append(targets[old], "--set", "limits.metrics.weighted=true")
 	launch := func(bin string, flags ...string) *harness.Process {
 		p, err := harness.Launch(t, bin, nil, dir, append(flags, "--set", "self_tracing.enabled=false")...)
 		if err != nil {
