@@ -2,6 +2,7 @@ package remotewrite
 
 import (
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -42,7 +43,8 @@ type entry struct {
 	claimed   float64 // the calls that it was added for, which may be in an overflow's total
 	successor *entry  // the overflow that took over when it was evicted
 	// owes has the calls that it has counted for other entries; see moves.go.
-	owes []change
+	owes   []change
+	owedAt time.Time // when it last got a debt
 }
 
 // ledger holds the counters of one tenant for one target.

@@ -3,6 +3,7 @@ package remotewrite
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
@@ -17,6 +18,10 @@ import (
 // fail. So a virtual node, or a series of an operation, owes the calls that it has kept, and its next calls count for the
 // right series instead. To send those at once would count a call twice if no next one comes. Debts are not saved, because
 // no sum depends on them.
+
+// maxDebtAge is for how long the next calls of an operation stand in for those that have moved. Later ones belong to
+// another batch of jobs, whose failures would page although none of them has failed.
+const maxDebtAge = 15 * time.Minute
 
 // change is a difference in the counters of an entry.
 type change struct {
@@ -154,9 +159,17 @@ func matchLoss(from change, to []change, at int, moved func(lost, gained change)
 // mayOwe reports whether the next calls of an entry can stand in for those that have moved to another.
 func (e *entry) mayOwe(to *entry) bool {
 	if e.subject == rollups.Operations {
-		return e.level == ownSeries && to.level == ownSeries && e.labelsNamed(sameName) == to.labelsNamed(sameName)
+		hasFailed := valueOf(e.labels, "status_code") == "STATUS_CODE_ERROR" // a real failure must never be sent as a success
+		return !hasFailed && e.level == ownSeries && to.level == ownSeries && e.labelsNamed(sameName) == to.labelsNamed(sameName)
 	}
 	return e.isVirtual() && to.isDirect() && e.labelsNamed(sameClient) == to.labelsNamed(sameClient)
+}
+
+// expireDebts forgets those of an operation that has had no new one for maxDebtAge.
+func (e *entry) expireDebts() {
+	if e.subject == rollups.Operations && time.Since(e.owedAt) > maxDebtAge {
+		e.owes = nil
+	}
 }
 
 // keepMoved records the debt for a move that is in no total.
@@ -164,6 +177,8 @@ func keepMoved(lost, gained change) {
 	if !lost.mayOwe(gained.entry) {
 		return
 	}
+	lost.expireDebts()
+	lost.owedAt = time.Now()
 	if i := slices.IndexFunc(lost.owes, func(c change) bool { return c.entry == gained.entry }); i >= 0 {
 		lost.owes[i].by.add(gained.by)
 	} else {
@@ -214,6 +229,7 @@ func (l *ledger) settleMoves() {
 
 // repay gives the calls of an entry that are not sent yet to those that it owes.
 func (l *ledger) repay(e *entry) {
+	e.expireDebts()
 	unsent := changeOf(e, e.sent, e.total)
 	e.owes = slices.DeleteFunc(e.owes, func(debt change) bool {
 		if l.byID[debt.id] != debt.entry {

@@ -185,6 +185,22 @@ func TestLaterCopyOfASpan(t *testing.T) {
 	}
 }
 
+// TestFailureOfAJobIsNotBlamedOnTheNextBatch has a healthy job start an hour after one has failed.
+func TestFailureOfAJobIsNotBlamedOnTheNextBatch(t *testing.T) {
+	inBubble(t, "", func(w *world) {
+		w.start(nil)
+		job := span("job", time.Now())
+		w.add(job)
+		time.Sleep(4 * time.Minute)
+		w.change(func() { job.failed, job.key.Status = true, 2 })
+		time.Sleep(time.Hour)
+		w.add(span("job", time.Now()))
+		time.Sleep(4 * time.Minute)
+		w.wantIncrease(2, calls)
+		w.wantIncrease(0, calls, "STATUS_CODE_ERROR")
+	})
+}
+
 // TestJobsThatAreSentAtTheirStart has every other job fail. Each failure is sent in place of a later start.
 func TestJobsThatAreSentAtTheirStart(t *testing.T) {
 	inBubble(t, "histograms: both", func(w *world) {

@@ -117,7 +117,7 @@ func (t timing) advance(old, found []alert, now time.Time, gap time.Duration) (a
 		id := a.id()
 		fresh, still := next[id]
 		a.Held += passed
-		a.Owed = max(0, a.Owed-passed)
+		a.Owed = max(0, a.Owed-min(passed, t.interval)) // after a restart, it may have been raised a moment ago
 		switch {
 		case !a.firing() && (!still || gap > t.interval+outageTolerance):
 			continue

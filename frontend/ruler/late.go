@@ -108,9 +108,10 @@ func lastingGap(lacks string) error {
 
 // markDue stores a tally, and marks the evaluations that have missed what it adds.
 func (w *worker) markDue(watched map[string]*watchedRule, tally *late.Tally, isComplete bool, previous arrivals) arrivals {
-	of, intact := w.o.Limits.Of(w.id), late.Bound
-	if w.o.Retention != nil && w.o.Retention(w.id) > 0 { // what is left of older traces could raise a false alert
-		intact = min(intact, w.o.Retention(w.id)/2)
+	of := w.o.Limits.Of(w.id)
+	var retention time.Duration
+	if w.o.Retention != nil {
+		retention = w.o.Retention(w.id)
 	}
 	w.stateMu.Lock()
 	defer w.stateMu.Unlock()
@@ -134,7 +135,7 @@ func (w *worker) markDue(watched map[string]*watchedRule, tally *late.Tally, isC
 			r = r.Mark(&rule.Rule, previous.changes, previous.at)
 		}
 		r = r.Mark(&rule.Rule, found.changes, found.at).MarkSkipped(&rule.Rule, tally, found.at)
-		w.state.Late[key] = r.MarkAged(&rule.Rule, tally, intact, found.at)
+		w.state.Late[key] = r.MarkAged(&rule.Rule, tally, retention, found.at)
 	}
 	return found
 }

@@ -344,6 +344,25 @@ func TestEarlierRelativeFires(t *testing.T) {
 	})
 }
 
+// TestOneLateRelativeDelaysNoAlert has a child refute the twenty evaluations that count its parent. Another parent, which
+// has the same value, gets no child.
+func TestOneLateRelativeDelaysNoAlert(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.writeAlert(`{ name = "second" } !<< { name = "first" } | count_over_time() > 0`, "range: 20m")
+		l.start(nil)
+		l.calls(tenant.Single, 1, 2, 1, parentSpan)
+		l.wantFiring(2, "A")
+		l.wantFiring(50, "")
+		l.calls(tenant.Single, 50, 51, 1, childSpan)
+		l.wantFiring(66, "")
+		other := parentSpan
+		other.trace = 2
+		l.calls(tenant.Single, 66, 67, 1, other)
+		l.wantFiring(67, "A")
+	})
+}
+
 func TestExpiredRelativeRaisesNoAlert(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)

@@ -124,10 +124,14 @@ func (r *Record) setDue(due []Range) {
 var ages = [...]time.Duration{2 * time.Minute, 5 * time.Minute, 12 * time.Minute, 25 * time.Minute, time.Hour, 3 * time.Hour, 8 * time.Hour, 23 * time.Hour}
 
 // MarkAged returns a record in which those evaluations are due that count spans, and have reached one of the ages since
-// the last call. It leaves out the ages above oldest.
-func (r Record) MarkAged(rule *Rule, t *Tally, oldest time.Duration, at time.Time) *Record {
+// the last call. retention is the shortest one of the tenant, or 0 if there is none.
+func (r Record) MarkAged(rule *Rule, t *Tally, retention time.Duration, at time.Time) *Record {
 	if !rule.Relates {
 		return &r
+	}
+	oldest := Bound
+	if retention > 0 { // what is left of older traces could raise a false alert
+		oldest = min(oldest, (retention-rule.Reach)/2)
 	}
 	before, now := time.Unix(r.Aged, 0), time.Unix(at.Unix(), 0)
 	counting := *rule
@@ -250,7 +254,7 @@ func (r Record) Enter(evaluations Range, results Results, now time.Time) *Record
 // that late spans have a part in.
 func (r Record) Revise(rule *Rule, evaluations Range, results Results, now time.Time) (*Record, map[uint64]News) {
 	r.Due = subtract(r.Due, evaluations)
-	r.refute(rule, evaluations, results, now)
+	suspects := r.refute(rule, evaluations, results, now)
 	next := r.Enter(evaluations, results, now)
 	news := map[uint64]News{}
 	for series, points := range results {
@@ -262,13 +266,31 @@ func (r Record) Revise(rule *Rule, evaluations Range, results Results, now time.
 			if contains(lasting, p.Number) {
 				news[series] = News{p, news[series].Length + rule.Step}
 			}
-			// The evaluation before may count the same span, and would fire once more at its next age.
-			if before := p.Number - 1; rule.Relates && p.Number == evaluations.First && before >= r.Known.First {
-				next.setDue(append(slices.Clone(next.Due), Range{First: before, Last: before}))
-			}
+			suspects = append(suspects, r.neighbours(rule, series, p.Number, evaluations)...)
 		}
 	}
+	if len(suspects) > 0 {
+		next.setDue(append(suspects, next.Due...))
+	}
 	return next, news
+}
+
+// neighbours returns the other evaluations that may count the same span as one of some, whose result has changed. Each
+// would otherwise show a relative of that span only at its own next age, and so fire or refute a value once more.
+func (r *Record) neighbours(rule *Rule, series uint64, n int64, revised Range) (out []Range) {
+	if !rule.Relates {
+		return nil
+	}
+	reach := max(1, int64(rule.Reach/rule.Step))
+	if n == revised.First {
+		out = append(out, Range{First: max(n-reach, r.Known.First), Last: n - 1})
+	}
+	own, found := r.Found[series].at(n)
+	// The newest are revised first, so the next one is done if it differs from the former result.
+	if after, alike := r.Found[series].at(n + 1); n == revised.Last && alike == found && after.High == own.High {
+		out = append(out, Range{First: n + 1, Last: min(n+reach, r.Known.Last)})
+	}
+	return out
 }
 
 // rounding is the relative difference that the same value can have in two queries.
@@ -284,8 +306,8 @@ func (r *Record) isNews(rule *Rule, series uint64, p Point) bool {
 	return rule.Exceeds != nil && gain > rounding*math.Abs(p.Value) && rule.Exceeds(gain)
 }
 
-// refute notes the values of the series that repeated evaluations no longer find.
-func (r *Record) refute(rule *Rule, evaluations Range, results Results, now time.Time) {
+// refute notes the values of the series that repeated evaluations no longer find, and returns their neighbours.
+func (r *Record) refute(rule *Rule, evaluations Range, results Results, now time.Time) (suspects []Range) {
 	refuted := map[uint64]refutation{}
 	maps.Copy(refuted, r.Refuted)
 	for series, all := range r.Found {
@@ -297,9 +319,11 @@ func (r *Record) refute(rule *Rule, evaluations Range, results Results, now time
 			for n := max(s.When.First, evaluations.First); n <= min(s.When.Last, evaluations.Last); n++ {
 				if s.Low == s.High && !still[n] {
 					refuted[series] = refuted[series].renewed(rule, s.High, now)
+					suspects = append(suspects, r.neighbours(rule, series, n, evaluations)...)
 				}
 			}
 		}
 	}
 	r.Refuted = refuted
+	return suspects
 }
