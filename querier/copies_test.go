@@ -93,6 +93,32 @@ func withCopiesInEveryPlace(t *testing.T, pushes [3][]*oSpan, check func(*testin
 	}
 }
 
+// TestCopiesOfATraceThatTheLeadTakes has copies of a root in two blocks, and its child in an ingester.
+func TestCopiesOfATraceThatTheLeadTakes(t *testing.T) {
+	started := oSpan{trace: [16]byte{15: 1}, id: [8]byte{1}, service: "jobs", name: "export", start: base}
+	ended, step := started, started
+	ended.end, step.id, step.parent, step.name = base+1e9, [8]byte{2}, started.id, "step"
+	rng, blocks, live := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil), sets{setOf(t, encode(t, []*oSpan{&step}))}
+	for _, s := range []*oSpan{&started, &ended} {
+		blocks.write(t, rng, setOf(t, encode(t, []*oSpan{s})))
+	}
+	led := ledOver(workerOf(t, 0, newQuerier(live, blocks), nil), workerOf(t, 1, newQuerier(live, blocks), nil))
+	for _, function := range []string{"count_over_time()", "compare({ status = error })"} {
+		req := &traceql.MetricsRequest{Query: parse(t, "{ nestedSetParent < 0 } | "+function), Start: base - 1, End: base + 1e9, Instant: true}
+		m, err := led.QueryMetrics(t.Context(), tenant.Single, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		most := 0.0
+		for _, s := range m.Series {
+			most = max(most, s.Points[0].Value)
+		}
+		if most != 1 {
+			t.Errorf("%s counts %v roots", function, most)
+		}
+	}
+}
+
 // TestCopiesOutsideRange has a login before the time range, which matches only once its copies are merged.
 func TestCopiesOutsideRange(t *testing.T) {
 	started := oSpan{trace: [16]byte{15: 1}, id: [8]byte{1}, service: "web", name: "login", start: base}

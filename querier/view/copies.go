@@ -110,7 +110,7 @@ func (s *Set) copiedTraces(ctx context.Context) ([]*copiedTrace, error) {
 		for _, found := range list {
 			part := found.PartIn(source)
 			for _, d := range found.Differing() {
-				if !s.Shard.Has(&d.Trace) {
+				if !s.Shard.Has(&d.Trace) || s.leftOutOf(source).traces[d.Trace] {
 					continue
 				}
 				t := cmp.Or(byID[d.Trace], &copiedTrace{id: d.Trace})
