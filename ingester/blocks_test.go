@@ -170,7 +170,7 @@ func TestNoGapNoDouble(t *testing.T) {
 	wg.Go(func() {
 		defer close(stop)
 		cl := newClient(in, "a")
-		for k := range uint64(1500) {
+		for k := uint64(0); k < 1500 || len(blocksOf(in, "a")) < 3; k++ { // blocks are built in the background
 			if err := cl.push(t, in, payload(k, 0, 20), 20); err != nil {
 				t.Error(err)
 				return
@@ -194,9 +194,6 @@ func TestNoGapNoDouble(t *testing.T) {
 		}
 	}
 	wg.Wait()
-	if n := len(blocksOf(in, "a")); n < 3 {
-		t.Errorf("only %d blocks were written beside the reads", n)
-	}
 	t.Logf("%d reads beside %d blocks", checks, len(blocksOf(in, "a")))
 }
 
