@@ -2,6 +2,7 @@ package limits
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -64,6 +65,8 @@ type Source struct {
 	configuredAt time.Time
 	// histories has those that are not empty, so that an idle tenant can return while the store is slow.
 	histories map[tenant.ID]*ratioHistory
+	// defaults are shared by the tenants without overrides and ratios, of which there may be many thousands.
+	defaults *Limits
 
 	hiding hiding
 }
@@ -218,7 +221,8 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 
 // compute puts the limits of a tenant together, from settings that have applied since some time. The caller holds mu.
 func (s *Source) compute(e *entry, since time.Time) {
-	l, err := s.merged(s.file.Load().of(e.id, e.stored)...)
+	layers := s.file.Load().of(e.id, e.stored)
+	l, err := s.merged(layers...)
 	if err != nil { // each document was validated on its own when it was loaded
 		s.opts.Logger.Error("a tenant's overrides are invalid in combination; the previous limits stay in effect", "tenant", e.id, "err", err)
 		if e.limits.Load() != nil {
@@ -233,6 +237,11 @@ func (s *Source) compute(e *entry, since time.Time) {
 	s.noteRatios(e, l.derived.Config().SamplingRatios, since)
 	if l.weighBy(e.ratios.history); e.ratios.history == nil && len(e.ratios.configured) > 0 && s.opts.Store != nil {
 		l.derived = l.derived.WithoutHistory()
+	}
+	hasRatios := len(e.ratios.configured) > 0 || e.ratios.history != nil && !e.ratios.history.isEmpty()
+	if !hasRatios && !slices.ContainsFunc(layers, func(d layer) bool { return d.root != nil }) {
+		s.defaults = cmp.Or(s.defaults, l)
+		l = s.defaults
 	}
 	e.limits.Store(l)
 }
