@@ -17,7 +17,7 @@ import (
 const packaging = "deploy/package"
 
 // nfpm writes the packages. go run fetches it, so it is not in go.mod.
-const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2"
+const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0"
 
 // writePackages builds a .deb and an .rpm for each Linux platform from the binary and text files that are
 // already in dir. It returns their names.
