@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/http/httptrace"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -41,6 +43,10 @@ func (o *observer) RoundTrip(r *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	watch := time.AfterFunc(time.Hour, func() { cancel(errStalled) })
 	watch.Stop()
+	var conn net.Conn // of a PUT
+	if r.Method == http.MethodPut {
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) { conn = got.Conn }})
+	}
 	r = r.WithContext(ctx)
 	if r.Body != nil && r.Body != http.NoBody {
 		r.Body = &requestBody{ReadCloser: r.Body, o: o, bytes: o.Metrics.written.WithLabelValues(op, tenant), watch: watch, left: cmp.Or(r.ContentLength, -1)}
@@ -68,8 +74,11 @@ func (o *observer) RoundTrip(r *http.Request) (*http.Response, error) {
 	res.Body = body
 	if r.Method == http.MethodPut && res.StatusCode == http.StatusPreconditionFailed {
 		// A server that has not read the rejected body may close the connection silently, as MinIO does,
-		// and the next request on it would fail. Closing the response unread prevents reuse of the
-		// connection. The status code is all that the caller needs.
+		// and the next request on it would fail. So it is closed here, unless other requests may already
+		// use it: with HTTP/2, or after a response without a body. The status code is all that the caller needs.
+		if conn != nil && res.ProtoMajor == 1 && res.ContentLength != 0 {
+			conn.Close()
+		}
 		body.Close()
 		res.Body, res.ContentLength = http.NoBody, 0
 		return res, nil
