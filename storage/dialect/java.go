@@ -82,7 +82,7 @@ func jdbcSystems() (rows []Dialect) {
 		{"com.microsoft.sqlserver.*", "microsoft.sql_server"},
 	} {
 		rows = append(rows, Dialect{
-			Library: "datasource-micrometer names the driver instead of the system", Shown: springBoot3,
+			Library: "datasource-micrometer names the driver instead of the system " + driver.system, Shown: springBoot3,
 			When:  []Test{has(jdbcDriver, driver.class), not(has("db.system"))},
 			Means: []Meaning{sets("db.system.name", driver.system)},
 		})
