@@ -23,6 +23,8 @@ var driverNames = map[string]string{
 	`^GET /users/(ann|bob|carol)$`: "GET /users/{name}",
 	`^GET /caught/\d$`:             "GET /caught/{n}",
 	`^GET /uncaught/\d$`:           "GET /uncaught/{n}",
+	// A GraphQL operation without a name.
+	`^(?i:graphql query|nameless-operation)$`: "query",
 }
 
 // beyondSpansOfOperations has what Clew counts where the spans cannot show the truth, by program and service.
@@ -31,6 +33,14 @@ var beyondSpansOfOperations = map[string]map[string]operationTruth{
 	"agent-hibernate-kafka/mailer":         {"process audit": {5, 0}},
 	"spring-boot3-micrometer-otlp/mailer":  {"process audit": {}},
 	"spring-boot4-otel-conventions/mailer": {"process audit": {4, 0}},
+
+	// A document that is not valid has no name, or one that cannot be parsed counts with the other operations without one.
+	"apollo-traefik/shop":       {"query UnknownField": {}, "POST /graphql": {10, 0}},
+	"spring-graphql-agent/shop": {"query UnknownField": {}, "POST /graphql": {}, "GraphQL Operation": {10, 0}},
+	"spring-graphql/shop":       {"POST /graphql": {}, "graphql operation": {2, 0}},
+	"strawberry/shop":           {"POST /graphql": {}, "query": {15, 0}},
+	// In gqlgen's spans, bad input looks like any other error.
+	"gqlgen/shop": {"POST /graphql": {}, "query": {15, 0}, "mutation OrderNothing": {9, 9}},
 
 	// A run that Celery retries has no error.
 	"celery/worker": {"run/charge": {18, 2}},
@@ -79,9 +89,12 @@ var beyondSpansOfOperations = map[string]map[string]operationTruth{
 // parameter matches a variable part of a route, as the frameworks write it.
 var parameter = regexp.MustCompile(`\(\?P<\w+>[^)]*\)|\([^)]*\+\)|\{[^}]*\}|<[^>]*>|:\w+`)
 
+// graphQLType matches what comes before the name of a GraphQL operation, if anything does.
+var graphQLType = regexp.MustCompile(`^(query|mutation|operation|GraphQL Query:) `)
+
 // plainName removes the ways in which drivers and frameworks spell the same operation differently.
 func plainName(name string) string {
-	name = parameter.ReplaceAllString(name, "{}")
+	name = parameter.ReplaceAllString(graphQLType.ReplaceAllString(name, ""), "{}")
 	name = strings.TrimPrefix(strings.ToLower(name), "http ")
 	name = strings.NewReplacer(" (no route)", "", " /", " ", " ^", " ").Replace(name)
 	return strings.TrimSuffix(name, "$")

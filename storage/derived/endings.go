@@ -11,6 +11,7 @@ import (
 type Endings struct {
 	trace  *trace.Trace
 	scopes map[int32]decodedScope
+	judged []Facts // by span; nil if each has its outcome by itself
 }
 
 type decodedScope struct {
@@ -23,11 +24,16 @@ const maxDecodedScopes = 256
 
 // EndingsOf returns the Endings of a trace.
 func EndingsOf(t *trace.Trace) *Endings {
-	return &Endings{trace: t, scopes: map[int32]decodedScope{}}
+	e := &Endings{trace: t, scopes: map[int32]decodedScope{}}
+	e.judged = e.judgeTrace()
+	return e
 }
 
 // Of returns facts that have only the outcome and the code of the i-th span. s is its decoded form.
 func (e *Endings) Of(i int, s ptrace.Span) Facts {
+	if e.judged != nil {
+		return e.judged[i] & (OutcomeFacts | CodeFacts)
+	}
 	of := e.scope(e.trace.Spans[i].Scope)
 	return SpanFacts(s, of.scope, of.resource) & (OutcomeFacts | CodeFacts)
 }

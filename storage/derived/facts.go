@@ -1,6 +1,6 @@
 package derived
 
-// Facts is a set of things that a span says about itself. Rollups store them, and do not interpret them: package
+// Facts is a set of things that a span says about itself, and for GraphQL about its request (graphql.go). Rollups store them, and do not interpret them: package
 // traffic decides what counts when they are read. storage/FORMAT.md defines each fact exactly.
 type Facts uint64
 
@@ -52,7 +52,7 @@ const (
 	Serves   Facts = 1 << 29 // the span stands for a SERVER span, although it has another kind
 	Consumes Facts = 1 << 30 // the same for a CONSUMER span
 	Stream   Facts = 1 << 31 // the span lasts as long as a connection, such as a WebSocket
-	Step     Facts = 1 << 32 // a framework's span that has no parent, and is no run of a job
+	Step     Facts = 1 << 32 // a framework's span without a parent that is no run of a job, or one whose error its request has
 
 	Mount        Facts = 1 << 33 // a server's route is only the prefix of another application
 	CarriesRPC   Facts = 1 << 34 // an HTTP server's span is for a call of gRPC

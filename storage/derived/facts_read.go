@@ -17,8 +17,12 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// SpanFacts returns the facts of a span.
+// SpanFacts returns the facts that a span has by itself. For its outcome within its trace, see Endings.
 func SpanFacts(s ptrace.Span, scope pcommon.InstrumentationScope, res pcommon.Resource) Facts {
+	return evidenceOf(s, scope, res).facts()
+}
+
+func evidenceOf(s ptrace.Span, scope pcommon.InstrumentationScope, res pcommon.Resource) evidence {
 	service := trace.ServiceName(res.Attributes())
 	get := ConventionalSpan(s, scope, res)
 	first := signOfKind(int32(get(kindField).Num)) | isParentless.when(trace.ParentOf(s).IsZero())
@@ -27,7 +31,7 @@ func SpanFacts(s ptrace.Span, scope pcommon.InstrumentationScope, res pcommon.Re
 		has |= signs(MeshName).when(has.has(signs(Proxy)) && isMeshName(service, f, get(f)))
 	}
 	has |= signs(Staged).when(has.has(isParentless) && SpanStage(s, scope) != NoStage)
-	return evidence{has, first.tested(meaningTests, get)}.facts()
+	return evidence{has, first.tested(meaningTests, get)}
 }
 
 // tested adds the signs that some tests find in a span.
@@ -156,8 +160,8 @@ func keptIn[T any](ctx context.Context, b storage.Batch, slot int, compute func(
 	return result, err
 }
 
-// ReadFactsOfKind is like ReadFacts, but the spans that stand for other kinds may lack their facts. Producers and consumers need few
-// columns. kind is as in OTLP.
+// ReadFactsOfKind is like ReadFacts, but the spans that stand for other kinds may lack their facts, and those of GraphQL their
+// outcomes. Producers and consumers need few columns. kind is as in OTLP.
 func ReadFactsOfKind(ctx context.Context, b storage.Batch, kind int32) ([]Facts, error) {
 	_, isLive := b.(keeper) // it is counted from its spans, so all its facts are needed anyway
 	if isLive {
@@ -217,7 +221,8 @@ func (r *signReader) readFacts(ctx context.Context) ([]Facts, error) {
 	if err := r.readMeshNames(ctx); err != nil {
 		return nil, err
 	}
-	return r.facts(), nil
+	facts := r.facts()
+	return facts, r.judgeGraphQL(ctx, facts)
 }
 
 // signColumn has one word of the evidence for the rows of a batch.

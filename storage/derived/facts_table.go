@@ -8,6 +8,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/dialect"
 )
 
 // This file, meaning_table.go and facts_texts.go are part of the block format: see "Facts" in storage/FORMAT.md. A request that is taken
@@ -60,6 +61,7 @@ const (
 
 	namedOperationType
 	hasFieldPath
+	namedCheck // it parses or validates a GraphQL document
 	namedStage
 
 	anyKind     = isServer | isClient | isProducer | isConsumer | isInternal
@@ -136,7 +138,11 @@ var signTests = []signTest{
 	// GraphQL. Some servers repeat the operation's attributes on the span of each phase, so the name must fit too.
 	{fields: ofSpan("graphql.operation.type", "graphql.operation.kind", "graphql.operation.name"), on: namedOperationType, unless: signs(GraphQLOperation), read: present(signs(GraphQLOperation))},
 	{fields: ofSpan("gql.request.query"), on: isServer | isInternal, read: present(signs(GraphQLOperation)), onDemand: true},
-	{fields: ofSpan("graphql.field.path", "graphql.path", "gql.resolver.path"), on: isServer | isInternal, unless: hasFieldPath, read: inText(signsOfFieldPath)},
+	{fields: []storage.Field{dialect.Executes}, on: isServer | isInternal, read: present(signs(GraphQLOperation)), onDemand: true},
+	{
+		fields: ofSpan("graphql.field.path", "graphql.path", "gql.resolver.path", "graphql.selection.path", "graphql.field.name"),
+		on:     isServer | isInternal, unless: hasFieldPath, read: inText(signsOfFieldPath),
+	},
 
 	// Jobs and functions.
 	{fields: slices.Concat(ofSpan("job.system"), ofResource("k8s.cronjob.name", "k8s.job.name")), on: isInternal, read: present(signs(Scheduled))},

@@ -67,6 +67,7 @@ func signsOfName(name string) signs {
 	return signsOfRPC(first) | signsOfCommand(name) |
 		signs(Proxy).when(namespaceInName(name) != "") |
 		signs(GraphQLOperation).when(isExecution(name)) |
+		namedCheck.when(isCheck(name)) |
 		namedOperationType.when(operationTypes.has(beforeDot)) |
 		namedReceive.when(receiveVerbs.has(first) || receiveVerbs.has(second)) |
 		namedRecv.when(name == "recv") | // confluent-kafka for Python, whose polls have no attributes
@@ -82,6 +83,14 @@ func isExecution(name string) bool {
 	first, rest, _ := strings.Cut(name, " ")
 	second, _, _ := strings.Cut(rest, ":")
 	return executionNames.has(first) || len(first) == len("graphql") && (operationTypes.has(second) || strings.EqualFold(second, "operation"))
+}
+
+var checkNames = newWordSet("parse parsing lex validate validation")
+
+// isCheck reports whether a span name is one such as graphql.parse or GraphQL Validation.
+func isCheck(name string) bool {
+	const start = len("graphql.")
+	return beginsWith(name, "graphql") && len(name) > start && checkNames.has(name[start:])
 }
 
 // namespaceInName returns the namespace in Istio's name SERVICE.NAMESPACE.svc.cluster.local:PORT/*, or "".

@@ -49,6 +49,14 @@ func ReadOutcomes(ctx context.Context, b storage.Batch) (Ends, error) {
 		return Ends{Facts: facts}, err
 	}
 	return keptIn(ctx, b, outcomesSlot, func() (Ends, int, error) {
+		needsAll, err := mayHaveGraphQL(ctx, b)
+		if err != nil {
+			return Ends{}, 0, err
+		}
+		if needsAll {
+			facts, err := computeFacts(ctx, b, anyKind)
+			return Ends{Facts: facts}, 8 * len(facts), err
+		}
 		r := &endReader{sent: b, batch: Conventional(b), marked: storage.NewBitmap(b.Rows())}
 		if err := r.read(storage.WithRowByRow(ctx)); err != nil {
 			return Ends{}, 0, err

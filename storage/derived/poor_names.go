@@ -108,7 +108,7 @@ var bareNames = func() map[string]nameClass {
 		meaningless: "unknown,<unknown>,unnamed,<unnamed>,span,request,http,https,http request,http.request,http.client,http.server,fetch,rpc,grpc",
 		bareVerb: "select,insert,update,upsert,merge,call,exec,execute,find,aggregate,batch,query,db.query,sql.query,db,sql," +
 			"postgresql,mysql,mariadb,mssql,sqlite,oracle,mongodb,cassandra," +
-			"mutation,subscription,graphql,graphql operation," + messagingVerbs,
+			"mutation,subscription,graphql,graphql operation,graphql request," + messagingVerbs,
 	} {
 		for name := range strings.SplitSeq(list, ",") {
 			m[name] = class

@@ -79,6 +79,12 @@ func fieldOf(s ptrace.Span, scope pcommon.InstrumentationScope, f storage.Field)
 			names.List = append(names.List, storage.Value{Type: storage.Text, Text: e.Name()})
 		}
 		return names
+	case storage.OfEvent:
+		values := storage.Value{Type: storage.List}
+		for _, e := range s.Events().All() {
+			values.List = append(values.List, attributeOf(e.Attributes(), f.Key))
+		}
+		return values
 	}
 	return attributeOf(s.Attributes(), f.Key)
 }

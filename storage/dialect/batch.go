@@ -210,7 +210,7 @@ type eventReader interface {
 
 // testedColumn returns a column in which other rows may have no value.
 func (b *batch) testedColumn(ctx context.Context, f storage.Field, rows storage.Bitmap) (storage.Column, error) {
-	if events, ok := b.Batch.(eventReader); ok && f.Of == storage.OfEventName {
+	if events, ok := b.Batch.(eventReader); ok && (f.Of == storage.OfEventName || f.Of == storage.OfEvent) {
 		return events.ColumnOnce(ctx, f, rows)
 	}
 	if c := b.tested[f]; c != nil {

@@ -20,8 +20,10 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
+type event struct{ name, key, value string }
+
 // pass changes a span so that a test, if it is not inverted, finds its field.
-func pass(rng *rand.Rand, s *spans.Span, events *[]string, t dialect.Test) {
+func pass(rng *rand.Rand, s *spans.Span, events *[]event, t dialect.Test) {
 	text := "/some"
 	if len(t.Values) > 0 {
 		text = strings.ReplaceAll(t.Values[rng.IntN(len(t.Values))], "*", "x")
@@ -43,7 +45,9 @@ func pass(rng *rand.Rand, s *spans.Span, events *[]string, t dialect.Test) {
 	case storage.OfStatusMessage:
 		s.Message = text
 	case storage.OfEventName:
-		*events = append(*events, text)
+		*events = append(*events, event{name: text})
+	case storage.OfEvent:
+		*events = append(*events, event{"exception", t.Field.Key, text})
 	default:
 		panic("a row tests a new kind of field: the batch of storage/block/indexer must have it, or no block can be written")
 	}
@@ -58,7 +62,7 @@ func nearRows(t *testing.T, rng *rand.Rand) storage.Batch {
 	sent := spans.New()
 	for i := range uint64(1 + rng.IntN(200)) {
 		s := spans.Span{Trace: spans.TraceID(1 + i), ID: spans.ID(1), Start: start, Attributes: spans.Attributes{}, Resource: spans.Attributes{}}
-		var events []string
+		var events []event
 		for range 1 + rng.IntN(2) {
 			d := dialect.All[rng.IntN(len(dialect.All))]
 			for _, test := range d.When {
@@ -73,8 +77,10 @@ func nearRows(t *testing.T, rng *rand.Rand) storage.Batch {
 			}
 		}
 		added := sent.Add(s)
-		for _, name := range events {
-			added.Events().AppendEmpty().SetName(name)
+		for _, e := range events {
+			to := added.Events().AppendEmpty()
+			to.SetName(e.name)
+			to.Attributes().PutStr(e.key, e.value)
 		}
 	}
 	set := columns.New("live", columns.DefaultOptions())

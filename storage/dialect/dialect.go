@@ -4,7 +4,7 @@
 //
 //	span ─► Table.Span, Table.Batch ─► package derived ─► operation, stage, facts, outcome
 //
-// The rows are in one file for each ecosystem. To add or correct one, edit it: nothing else is needed. The table's content
+// The rows are in one file for each ecosystem or kind of library. To add or correct one, edit it: nothing else is needed. The table's content
 // gives it its ID, which is part of the ID of derived.Rules. Queries then scan the blocks that another table has counted,
 // and the compactor counts them again once all processes have the same table. No older table is kept.
 package dialect
@@ -41,7 +41,7 @@ func (m *Meaning) isAlias() bool { return m.Value.Type == storage.None }
 // ofTrait marks the fields that only a Table has.
 const ofTrait storage.FieldOf = 240
 
-// The traits are fields for what the conventions have no attribute for. All but Stage are true or missing.
+// The traits are fields for what the conventions have no attribute for. All but Stage and Blame are true or missing.
 var (
 	// Serves and Consumes accompany a kind that was changed to SERVER or CONSUMER.
 	Serves   = trait("serves")
@@ -62,6 +62,10 @@ var (
 	Own = trait("own")
 	// Late says that a library has started the span after the answer to its request.
 	Late = trait("late")
+	// Executes says that the span is that of a GraphQL operation.
+	Executes = trait("executes")
+	// Blame says what the error of a GraphQL operation or resolver is, such as Unhandled. It is read for no other spans.
+	Blame = trait("blame")
 	// Stage has the name of a stage, such as "part".
 	Stage = trait("stage")
 )
@@ -72,7 +76,7 @@ func trait(name string) storage.Field { return storage.Field{Of: ofTrait, Key: n
 func IsTrait(f storage.Field) bool { return f.Of == ofTrait }
 
 // All has the rows. Do not modify it.
-var All = slices.Concat(java, python, rust, golang, javaScript, proxies, anyLanguage)
+var All = slices.Concat(java, python, rust, golang, javaScript, proxies, graphQL, anyLanguage)
 
 // Table has rows, by the fields that they give.
 type Table struct {

@@ -32,7 +32,7 @@ func (t *Test) cost() int {
 	switch t.Field.Of {
 	case storage.OfSpan:
 		return costly
-	case storage.OfStatusMessage, storage.OfEventName:
+	case storage.OfStatusMessage, storage.OfEventName, storage.OfEvent:
 		return mostCostly
 	}
 	return cheap

@@ -67,6 +67,15 @@ func event(name string) Test {
 	return Test{Field: storage.Field{Of: storage.OfEventName}, Values: []string{name}}
 }
 
+// thrown tests the types of a span's exceptions, and thrownWith their messages.
+func thrown(types ...string) Test {
+	return Test{Field: storage.Field{Of: storage.OfEvent, Key: "exception.type"}, Values: types}
+}
+
+func thrownWith(messages ...string) Test {
+	return Test{Field: storage.Field{Of: storage.OfEvent, Key: "exception.message"}, Values: messages}
+}
+
 func language(name string) Test {
 	return Test{Field: storage.Field{Of: storage.OfResource, Key: "telemetry.sdk.language"}, Values: []string{name}}
 }

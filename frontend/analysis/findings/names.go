@@ -81,27 +81,6 @@ func (g *group) newOperation() string {
 	})
 }
 
-// hidingOperations returns the sorted names of the GraphQL operations that fail in a group although their spans do not
-// say so. Rollups have such a failure under the name of its resolver, so only traces can tell.
-func (g *group) hidingOperations() (names []string) {
-	for _, e := range g.episodes() {
-		if e.what() != Errors {
-			continue
-		}
-		for _, resolver := range those(g.sampleOf(e), func(s *span) bool { return s.decides }) {
-			above := resolver
-			for above != nil && !above.isGraphQL {
-				above = above.parent
-			}
-			if above != nil && !above.failed && above.service == resolver.service {
-				names = append(names, above.operation)
-			}
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
 // nameOf returns the words for the calls of some episodes of one service and place.
 func (fl *fleet) nameOf(episodes ...*linked) naming {
 	lead := episodes[0]

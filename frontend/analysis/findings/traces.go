@@ -70,7 +70,6 @@ type span struct {
 	isLoop       bool // see fleet.isLoop
 	callsStore   bool // a database, cache or queue
 	isRPC        bool
-	isGraphQL    bool // an operation, and no resolver
 	exception    exception
 	errorType    string
 	// saysGivingUp is set if its error is a timeout or a cancellation.
@@ -489,8 +488,7 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.isCallStage = fl.onlyCallStages[s.identity]
 	s.proxy = traits.Has(derived.Proxy) || class == derived.ClassProxy || s.service.Name != sender.Name
 	s.isOwnReply = s.isOwnReply && s.failed
-	s.isGraphQL = class == derived.ClassGraphQL
-	s.decides = class == derived.ClassResolver || (s.isGraphQL || s.isLayer) && s.role == derived.RoleRequest || s.isLayer && traits.Has(traffic.StandsIn)
+	s.decides = class == derived.ClassResolver || (class == derived.ClassGraphQL || s.isLayer) && s.role == derived.RoleRequest || s.isLayer && traits.Has(traffic.StandsIn)
 	if operation := fl.operation(s.identity); operation != nil {
 		s.decides = s.decides || operation.entry && !operation.wrapper && !rollups.IsIncoming(s.kind)
 	}

@@ -86,8 +86,8 @@ func countProxiesOnce(parts []*part, received amounts) []*part {
 func countWorkOnce(parts []*part) []*part {
 	parts = countMessagesOnce(parts)
 	operations := requestsOf(parts, derived.ClassGraphQL)
-	resolvers := selectParts(parts, func(p *part) bool { return p.class == derived.ClassResolver })
-	parts = append(parts, countFailedResolvers(resolvers, operations)...)
+	strays := selectParts(parts, func(p *part) bool { return p.class == derived.ClassResolver && !p.Facts.Has(derived.Step) })
+	parts = append(parts, countFailedResolvers(strays, operations)...)
 	carriers := selectParts(parts, func(p *part) bool {
 		isCarrier := p.class == derived.ClassGraphQLHTTP || p.class != derived.ClassGraphQL && p.Facts.Has(derived.GraphQLPath)
 		return isCarrier && isApplicationCall(p)
@@ -96,8 +96,8 @@ func countWorkOnce(parts []*part) []*part {
 	return append(parts, repeat(carriers, amountsOf(carried), carried)...)
 }
 
-// countFailedResolvers is for instrumentations that record a failure only on the resolver. The failed resolver then
-// stands for the request, in place of an operation that seems to have succeeded.
+// countFailedResolvers is for failures that no operation has taken over, as in the counts of spans that 0.6.0 has removed.
+// The failed resolver then stands for the request, in place of an operation that seems to have succeeded.
 func countFailedResolvers(resolvers, operations []*part) []*part {
 	all := amountsOf(operations)
 	failed := amounts{}

@@ -81,7 +81,7 @@ func TestRoles(t *testing.T) {
 			[]row{spansOf(40, "a", "GET /", server, 0), spansOf(10, "a", "POST /query", server, 0), query.failed()},
 			nil, "a repeat 10, a request 50/10", `(span:class = "graphql" || (span:class = "call" && !(span:operation = "POST /query")))`,
 		},
-		"only resolvers fail": {
+		"only stray resolvers fail": {
 			[]row{spansOf(10, "a", "POST", server, derived.GraphQLPath), query, spansOf(6, "a", "resolve", internal, derived.GraphQLResolver).failed()},
 			nil, "a repeat 16, a request 10/6", `span:class = "graphql"`,
 		},
