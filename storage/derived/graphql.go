@@ -10,17 +10,14 @@ import (
 //
 //	carrier (the HTTP request) ─► operation ─► steps (resolvers, parsing, validation) ─► calls
 //
-// "GraphQL" in storage/FORMAT.md has the rules. They do not reach a span in another batch: see Facts.IsStray.
+// "GraphQL" in storage/FORMAT.md has the rules. A failed resolver gets the fact Step if its request has taken the error
+// over. Without it, the request is in another batch, and package traffic counts the resolver in its place.
 
 // graphQLSigns are those of which a trace needs one for a jury to change anything.
 const graphQLSigns = signs(GraphQLOperation) | hasFieldPath | namedCheck
 
 // unserved has the outcomes of a request that has got no result.
 const unserved = Failed | Refused | Cancelled
-
-// IsStray reports whether a resolver has failed, and its request has not taken that over. The spans of the request then
-// lie in another batch, or are lost.
-func (f Facts) IsStray() bool { return f&(GraphQLResolver|Failed|Step) == GraphQLResolver|Failed }
 
 // jury gives the spans of GraphQL requests their outcomes. Its slices have an element for each span of some traces, in
 // the order of storage.Tree.

@@ -89,6 +89,8 @@ func (s *spans) judged(t *testing.T) []Facts {
 	return facts
 }
 
+func isStray(f Facts) bool { return f.Has(GraphQLResolver) && f.Has(Failed) && !f.Has(Step) }
+
 func TestOutcomesOfGraphQL(t *testing.T) {
 	for name, tree := range map[string]string{
 		"an unhandled error":                   "http=failed .op=failed ..field!TypeError=failed",
@@ -120,8 +122,8 @@ func TestOutcomesOfGraphQL(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			words := strings.Fields(tree)
 			for i, facts := range treeOf(t, words).judged(t) {
-				if _, want, isGiven := strings.Cut(words[i], "="); isGiven && string(facts.Outcome()) != want || facts.IsStray() {
-					t.Errorf("%s is %s, and stray: %t", words[i], facts.Outcome(), facts.IsStray())
+				if _, want, isGiven := strings.Cut(words[i], "="); isGiven && string(facts.Outcome()) != want || isStray(facts) {
+					t.Errorf("%s is %s, and stray: %t", words[i], facts.Outcome(), isStray(facts))
 				}
 			}
 		})
@@ -136,7 +138,7 @@ func TestOperationWithinAnotherIsNone(t *testing.T) {
 }
 
 func TestResolverWithoutItsRequestIsStray(t *testing.T) {
-	if facts := treeOf(t, []string{"field", ".field!TypeError"}).judged(t); facts[0].IsStray() || !facts[1].IsStray() {
+	if facts := treeOf(t, []string{"field", ".field!TypeError"}).judged(t); isStray(facts[0]) || !isStray(facts[1]) {
 		t.Errorf("got %x", facts)
 	}
 }

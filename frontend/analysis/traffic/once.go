@@ -18,7 +18,7 @@ import (
 // only as far as it has more spans in the same step. Those are the requests that the first one has not seen. Likewise,
 // a failure that only an outer layer records, such as a proxy's timeout, counts in place of a success.
 
-// maxFailedResolvers is how many resolvers may fail for each failed operation. With more, operations record no failures.
+// maxFailedResolvers is how many resolvers may fail for each operation with the error status. With more, operations record none.
 const maxFailedResolvers = 20
 
 // countOnce turns the requests of one service into repeats where other spans stand for them.
@@ -96,15 +96,16 @@ func countWorkOnce(parts []*part) []*part {
 	return append(parts, repeat(carriers, amountsOf(carried), carried)...)
 }
 
-// countFailedResolvers is for failures that no operation has taken over, as in the counts of spans that 0.6.0 has removed.
-// The failed resolver then stands for the request, in place of an operation that seems to have succeeded.
+// countFailedResolvers is for failures that no operation has taken over: it lies in another block, or 0.6.0 has counted
+// and removed the spans. The failed resolver then stands for the request, in place of an operation that seems to have succeeded.
 func countFailedResolvers(resolvers, operations []*part) []*part {
 	all := amountsOf(operations)
+	marked := amountsOf(selectParts(operations, func(p *part) bool { return p.Status == storage.StatusError }))
 	failed := amounts{}
 	replaced := amounts{}
 	for step, a := range amountsOf(resolvers) {
-		if a[failedSlot] > maxFailedResolvers*all[step][failedSlot] {
-			n := min(a[failedSlot]-all[step][failedSlot], all[step][okSlot])
+		if a[failedSlot] > maxFailedResolvers*marked[step][failedSlot] {
+			n := min(a[failedSlot]-marked[step][failedSlot], all[step][okSlot])
 			failed[step] = only(failedSlot, n)
 			replaced[step] = only(okSlot, n)
 		}

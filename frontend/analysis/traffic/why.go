@@ -95,7 +95,7 @@ func whyRequest(class derived.Class) string {
 	case derived.ClassGraphQL:
 		return "It is a GraphQL operation."
 	case derived.ClassResolver:
-		return "It has failed, and its GraphQL operation records no failure."
+		return "It has failed, and its GraphQL operation is stored apart from it."
 	case derived.ClassOther:
 		return "No span shows where the service's work begins, so all count."
 	}
