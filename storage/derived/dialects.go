@@ -135,10 +135,7 @@ func withDialectStages(ctx context.Context, b storage.Batch, stages []Stage) ([]
 func dialectStageTerms(wanted func(Stage) bool) (alternatives []string) {
 	var unwanted []string
 	for _, d := range stagingDialects {
-		var terms []string
-		for _, t := range d.When {
-			terms = append(terms, termOf(t))
-		}
+		terms := termsOf(d.Dialect)
 		if wanted(d.stage) {
 			alternatives = append(alternatives, joined(append(terms, unwanted...), "&&"))
 		} else {
@@ -148,17 +145,64 @@ func dialectStageTerms(wanted func(Stage) bool) (alternatives []string) {
 	return alternatives
 }
 
-// termOf takes the tests that a dialect for a stage may have: of the name, of the error status, or that an attribute exists.
+// SystemTerms returns the TraceQL conditions of the dialects that give spans a messaging system.
+func SystemTerms(system string) []string {
+	return systemTerms(func(_ *dialect.Dialect, given string) bool { return given == system })
+}
+
+// RunTerms returns the TraceQL conditions for the runs of jobs that only a dialect makes the consumers of a queue.
+func RunTerms() []string {
+	consumes := func(m dialect.Meaning) bool { return m.Field == dialect.Consumes }
+	return systemTerms(func(d *dialect.Dialect, _ string) bool { return slices.ContainsFunc(d.Means, consumes) })
+}
+
+func systemTerms(wanted func(d *dialect.Dialect, system string) bool) (alternatives []string) {
+	for d, m := range dialect.Current().Giving(storage.Field{Of: storage.OfSpan, Key: "messaging.system"}) {
+		if m.Key == "" && wanted(d, m.Value.Text) {
+			alternatives = append(alternatives, joined(termsOf(d), "&&"))
+		}
+	}
+	return alternatives
+}
+
+func termsOf(d *dialect.Dialect) (terms []string) {
+	for _, t := range d.When {
+		terms = append(terms, termOf(t))
+	}
+	return terms
+}
+
+// termOf takes the tests that a dialect for a stage or a messaging system may have. None is inverted, or is of the
+// resource, the events or the status message.
 func termOf(t dialect.Test) string {
 	switch t.Field.Of {
 	case storage.OfName:
-		var names []string
-		for _, name := range t.Values {
-			names = append(names, regexp.QuoteMeta(name))
-		}
-		return "name =~ " + strconv.Quote(strings.Join(names, "|"))
+		return "name =~ " + patternOf(t.Values)
+	case storage.OfScopeName:
+		return "instrumentation:name =~ " + patternOf(t.Values)
 	case storage.OfStatus:
 		return "status = error"
+	case storage.OfParentID:
+		return "nestedSetParent >= 0"
+	case storage.OfKind:
+		var kinds []string
+		for _, number := range t.Values {
+			kind, _ := strconv.Atoi(number)
+			kinds = append(kinds, "kind = "+strings.ToLower(ptrace.SpanKind(kind).String()))
+		}
+		return joined(kinds, "||")
+	}
+	if len(t.Values) > 0 {
+		return "span." + t.Field.Key + " =~ " + patternOf(t.Values)
 	}
 	return "span." + t.Field.Key + " != nil"
+}
+
+// patternOf returns the quoted regular expression for the values of a test.
+func patternOf(values []string) string {
+	var patterns []string
+	for _, v := range values {
+		patterns = append(patterns, strings.ReplaceAll(regexp.QuoteMeta(v), `\*`, ".*"))
+	}
+	return strconv.Quote(strings.Join(patterns, "|"))
 }

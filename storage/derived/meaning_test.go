@@ -224,6 +224,18 @@ func TestDialectsThatNameTestOnlyTheSpan(t *testing.T) {
 	}
 }
 
+// SystemTerms can write only some tests in TraceQL.
+func TestDialectsThatNameASystemHaveConditions(t *testing.T) {
+	known := []storage.FieldOf{storage.OfSpan, storage.OfName, storage.OfScopeName, storage.OfKind, storage.OfParentID}
+	for d := range dialect.Current().Giving(storage.Field{Of: storage.OfSpan, Key: "messaging.system"}) {
+		for _, test := range d.When {
+			if test.Not || !slices.Contains(known, test.Field.Of) {
+				t.Errorf("%q has the test %+v", d.Library, test)
+			}
+		}
+	}
+}
+
 // StageCondition can write only some tests in TraceQL.
 func TestDialectsThatStageHaveConditions(t *testing.T) {
 	for _, d := range stagingDialects {

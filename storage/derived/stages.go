@@ -67,6 +67,11 @@ func fieldOf(s ptrace.Span, scope pcommon.InstrumentationScope, f storage.Field)
 		return storage.Value{Type: storage.Int, Num: uint64(int32(s.Flags()))}
 	case storage.OfName:
 		return storage.Value{Type: storage.Text, Text: s.Name()}
+	case storage.OfParentID:
+		if id := s.ParentSpanID(); !id.IsEmpty() {
+			return storage.Value{Type: storage.Bytes, Text: string(id[:])}
+		}
+		return storage.Value{}
 	case storage.OfScopeName:
 		return storage.Value{Type: storage.Text, Text: scope.Name()}
 	case storage.OfStatus:

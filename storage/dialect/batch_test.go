@@ -36,6 +36,8 @@ func pass(rng *rand.Rand, s *spans.Span, events *[]event, t dialect.Test) {
 		s.Resource[t.Field.Key] = text
 	case storage.OfName:
 		s.Name = text
+	case storage.OfParentID:
+		s.Parent = spans.ID(2)
 	case storage.OfScopeName:
 		s.Scope = text
 	case storage.OfKind:

@@ -127,6 +127,8 @@ func spanOfLine(t *testing.T, line string) Getter {
 			fields[named().Field] = text(rest)
 		case "scope":
 			fields[scope().Field] = text(rest)
+		case "parent":
+			fields[hasParent.Field] = text(rest)
 		case "language":
 			fields[language("").Field] = text(rest)
 		case "event":

@@ -41,7 +41,7 @@ func (m *Meaning) isAlias() bool { return m.Value.Type == storage.None }
 // ofTrait marks the fields that only a Table has.
 const ofTrait storage.FieldOf = 240
 
-// The traits are fields for what the conventions have no attribute for. All but Stage and Blame are true or missing.
+// The traits are fields for what the conventions have no attribute for. Unless a comment says otherwise, they are true or missing.
 var (
 	// Serves and Consumes accompany a kind that was changed to SERVER or CONSUMER.
 	Serves   = trait("serves")
@@ -76,7 +76,7 @@ func trait(name string) storage.Field { return storage.Field{Of: ofTrait, Key: n
 func IsTrait(f storage.Field) bool { return f.Of == ofTrait }
 
 // All has the rows. Do not modify it.
-var All = slices.Concat(java, python, rust, golang, javaScript, proxies, graphQL, anyLanguage)
+var All = slices.Concat(java, python, rust, golang, javaScript, proxies, graphQL, jobQueues, anyLanguage)
 
 // Table has rows, by the fields that they give.
 type Table struct {

@@ -198,10 +198,10 @@ func factsAt(byRow []derived.Facts, row int) derived.Facts {
 
 func (c *columns) sentKind(row int) int32 { return c.sentKinds.At(row) }
 
-// meantKind is derived.KindOf without the facts, for a row of some kind. No dialect changes the kind of a SERVER, PRODUCER
-// or CONSUMER span.
+// meantKind is derived.KindOf without the facts, for a row of some kind. No dialect changes the kind of a PRODUCER or
+// CONSUMER span.
 func (c *columns) meantKind(row int, kind int32) int32 {
-	if IsIncoming(kind) || kind == kindProducer {
+	if kind == kindConsumer || kind == kindProducer {
 		return kind
 	}
 	if c.meantKinds.Source == nil {

@@ -289,6 +289,9 @@ func (e *edgeCounter) countCall(from int, nodes []node, up, at int) {
 	case child.kind == kindConsumer || to.role.Consumes():
 		child.paired |= asCaller
 		e.countDelivery(from+outer, from+at, &nodes[outer], child, to)
+	case e.isHousekeeping(from+at, child):
+		e.judged.setRepeat(from + at)
+		e.countDelivery(from+outer, from+at, &nodes[outer], child, peer{role: naming.Settles})
 	case e.isOwnCall(from+up, parent, child):
 		e.judged.setRepeat(from + at)
 	case outer != up || mayRetry:

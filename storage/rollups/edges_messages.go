@@ -3,6 +3,7 @@ package rollups
 import (
 	"slices"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/rollups/numbering"
 )
@@ -55,6 +56,12 @@ func (e *edgeCounter) countDelivery(sender, consumer int, parent, child *node, o
 	if queue.name != 0 {
 		e.countMessages(consumer, child, queue)
 	}
+}
+
+// isHousekeeping reports whether a span is a worker's own step, such as fetching a job. Nobody has called it, even if it
+// continues the trace of the job.
+func (e *edgeCounter) isHousekeeping(row int, n *node) bool {
+	return n.kind <= kindInternal && factsAt(e.facts, row).Has(derived.Settle)
 }
 
 // countMessages counts the messages of a span into a queue or out of it.

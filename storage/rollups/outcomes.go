@@ -113,7 +113,7 @@ func (n *node) serves(facts derived.Facts) bool {
 //   - A failure in any of its layers fails a request. One without a code yields to a refusal or a cancellation: frameworks
 //     mark the exception behind a 404 as an error.
 //   - A cancelled CLIENT span has timed out if its request has failed, and no other call of that request has. See mayBeTimeout.
-//   - A span that only stands for a consumer counts nothing within a request that processes a message.
+//   - A span that only stands for a consumer counts nothing within a request that processes a message. It is a layer of it.
 func (e *edgeCounter) judgeRequests(from int, nodes []node) {
 	requests := e.findRequests(from, nodes)
 	for i := range nodes {
@@ -159,6 +159,9 @@ func (e *edgeCounter) findRequests(from int, nodes []node) []request {
 			if facts.Has(derived.Consumes) && e.processes(from+int(above), &nodes[above]) {
 				n.paired |= asCalled
 				e.judged.setRepeat(from + i)
+				if failed {
+					nodes[above].impose(derived.Failed)
+				}
 			}
 		case !n.serves(facts):
 			e.requests[i].first = above

@@ -108,7 +108,7 @@ func findHabits(parts []*part) *habits {
 			waited += total.Durations.Seconds()
 		}
 		isProbed := role == derived.RoleProbe && !isOutgoing(p.kind)
-		idles = idles || role == derived.RoleWait || isProbed || IsIncoming(p.kind)
+		idles = idles || role == derived.RoleWait || isProbed || IsIncoming(p.kind) || p.Facts.Has(derived.Settle)
 		if p.Facts.Has(derived.Proxy) {
 			continue
 		}
@@ -156,7 +156,7 @@ func findHabits(parts []*part) *habits {
 func isOwnRoot(p *part) bool { return p.class == derived.ClassRoot && p.Facts.Has(derived.Own) }
 
 func mayBeLate(p *part) bool {
-	return p.class == derived.ClassOther && p.Facts.Has(derived.Own|derived.Late)
+	return p.class == derived.ClassOther && p.Facts.Has(derived.Own|derived.Late) && !p.Facts.Has(derived.Settle)
 }
 
 func findLate(parts []*part) (operations []string) {

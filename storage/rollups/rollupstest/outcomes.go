@@ -178,6 +178,9 @@ func (g *graph) judgeRequests(spans []*span) {
 		if s.serves() && !isExcused {
 			s.request().fail()
 		}
+		if s.isWithinProcessing() && !s.isCalledFromOutside() {
+			s.parent.request().fail()
+		}
 	}
 	for _, s := range spans {
 		isCancelled := s.is(client) && s.outcome() == derived.OutcomeCancelled

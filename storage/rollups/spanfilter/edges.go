@@ -139,7 +139,7 @@ func (f EdgeFilter) messaging(g graph) string {
 		allOf(inService("", f.Server), f.failedAtEitherEnd(g), not(n.namesQueue("")))))
 	taken := allOf(inService("", f.Server), f.failed())
 	return anyOf(send, allOf(anyOf(g.isConsumer(), allOf("kind = client", n.does(naming.Receives, naming.Processes))), anyOf(
-		allOf(taken, parentNames, parent.namesQueue(f.Client)),
+		allOf(taken, "parent.span:kind = producer", parent.namesQueue(f.Client)),
 		allOf(taken, f.mayBeLinked(), n.mayHaveTakenFrom(f.Client)),
 		allOf(not(parentNames), anyOf(allOf(taken, n.namesQueue(f.Client)), fromParent)))))
 }

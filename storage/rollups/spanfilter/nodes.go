@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
@@ -112,7 +113,7 @@ func Consumers(n rollups.Node) string {
 // AnyConsumer returns the condition for the spans that receive or process messages.
 func AnyConsumer() string {
 	return anyOf(allOf("kind = consumer", not(ownSpan.first(matchesWord(naming.OperationWords[naming.Settles]...), naming.Operation))),
-		allOf("kind = client", ownSpan.does(naming.Receives, naming.Processes)))
+		allOf("kind = client", ownSpan.does(naming.Receives, naming.Processes)), anyOf(derived.RunTerms()...))
 }
 
 // Receives returns the condition that a span of AnyConsumer receives messages instead of processing them.

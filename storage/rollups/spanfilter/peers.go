@@ -210,7 +210,15 @@ func (scope spanNames) isMessaging() string {
 	return anyOf(scope.has(naming.Template, naming.Destination), allOf(scope.has(naming.MessagingSystem), not(scope.has(naming.DatabaseSystem))))
 }
 
+// namesQueue knows a queue that a dialect has named only in the span itself. Its consumers all have that name too.
 func (scope spanNames) namesQueue(name string) string {
+	if scope != ownSpan {
+		return scope.hasQueueName(name)
+	}
+	return anyOf(append(derived.SystemTerms(name), scope.hasQueueName(name))...)
+}
+
+func (scope spanNames) hasQueueName(name string) string {
 	if name == "" {
 		return scope.has(slices.Concat([]naming.Attribute{naming.Template, naming.Destination, naming.RoutingKey}, naming.QueueFallbacks)...)
 	}
@@ -231,7 +239,8 @@ func (scope spanNames) namesQueue(name string) string {
 // mayHaveTakenFrom matches a consumer that may link to a producer of a queue: it names no destination, or
 // one that RabbitMQ has extended by the name of its queue.
 func (scope spanNames) mayHaveTakenFrom(queue string) string {
-	return anyOf(not(scope.has(naming.Template, naming.Destination)), scope.some(matches(regexp.QuoteMeta(queue)+":.*"), naming.Destination))
+	plain := spanNames{scope.prefix, true}
+	return anyOf(not(scope.has(naming.Template, naming.Destination)), plain.some(matches(regexp.QuoteMeta(queue)+":.*"), naming.Destination))
 }
 
 // does is the condition that a CLIENT span receives or processes messages, or also settles them.
