@@ -276,6 +276,41 @@ func TestLagOfQueue(t *testing.T) {
 	}
 }
 
+func TestLagOfJobs(t *testing.T) {
+	const s = time.Second
+	l := newDependencyLab(t)
+	// run adds a job, and an attempt after each wait.
+	run := func(queue, system string, sent time.Duration, waits ...time.Duration) {
+		added := l.message(nil, "web", "send", queue, sent)
+		for _, wait := range waits {
+			a := l.message(nil, "worker", "process", queue, sent+wait, added).Attributes()
+			a.PutStr("messaging.system", system)
+			a.PutStr("messaging.message_id", fmt.Sprint(sent))
+		}
+	}
+	for i := range time.Duration(20) {
+		at := 2 * i * s
+		wait, backlog := s, 30*s
+		if i%8 == 1 {
+			wait, backlog = 10*s, 0
+		}
+		run("delays", "sidekiq", at, wait)
+		run("partitions", "kafka", at, wait)
+		run("urgent", "sidekiq", at, backlog)
+	}
+	run("retries", "sidekiq", 0, 2*s, 20*s, 50*s)
+	l.push(true)
+	for queue, want := range map[string]string{
+		"delays":     "17 of up to 1 s, 3 held",
+		"partitions": "20 of up to 10 s, 0 held",
+		"urgent":     "19 of up to 30 s, 1 held", // only urgent jobs began while the first one waited
+		"retries":    "1 of up to 2 s, 2 held",
+	} {
+		lag := l.dependency(queue, "").Lag
+		l.expect(queue, fmt.Sprintf("%d of up to %v s, %d held", lag.Now.Calls, lag.Now.Max, lag.Held), want)
+	}
+}
+
 // Empty polls are not in the service graph, so the sample must shrink while it is read.
 func TestLagBeyondTheBound(t *testing.T) {
 	l := newDependencyLab(t)

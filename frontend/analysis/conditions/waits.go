@@ -171,7 +171,7 @@ func (j *judge) queueOf(k Key, edges []rollups.Series) *Entry {
 func (j *judge) readWaits(ctx context.Context, e *Entry) error {
 	to := e.running()
 	from := max(e.index(j.From)-waitsBefore, to-maxWaitMinutes, 0)
-	query := j.requestsOf(e.Key, "") + " | select(span:parentID, link:traceID, link:spanID)"
+	query := j.requestsOf(e.Key, "") + " | select(span:parentID, link:traceID, link:spanID, " + spans.JobFields() + ")"
 	taken, err := j.sample(ctx, query, timeRange(e.minute(from), j.To), tracesOfMinute*(to-from), e.sum(from, to, storedRequests))
 	if err != nil {
 		return err
@@ -184,10 +184,10 @@ func (j *judge) readWaits(ctx context.Context, e *Entry) error {
 	}
 	slices.SortFunc(ids, func(a, b trace.ID) int { return slices.Compare(a[:], b[:]) })
 	sending := traffic.Or(spanfilter.CallsAndStages(rollups.Node{Name: e.Name, Kind: rollups.Queue}), spanfilter.UnnamedProducer())
-	senders, err := j.spansIn(ctx, slices.Compact(ids), timeRange(j.first, j.To), sending, "kind")
+	senders, err := j.spansIn(ctx, slices.Compact(ids), timeRange(j.first, j.To), sending, spans.JobFields())
 	for i := range taken {
 		for _, s := range spans.In(&taken[i]) {
-			sentAt := sendTime(&s, slices.Concat(senders[taken[i].ID], senders[linkedTrace(&s, taken[i].ID)]))
+			sentAt := readyTime(&s, slices.Concat(senders[taken[i].ID], senders[linkedTrace(&s, taken[i].ID)]))
 			minute := e.index(rollups.OfNanos(s.Start))
 			if sentAt == 0 || minute < from || minute >= to {
 				continue
@@ -210,13 +210,15 @@ func linkedTrace(s *spans.Span, own trace.ID) trace.ID {
 	return id
 }
 
-// sendTime returns when the message of a span was sent, or 0. A span within that of its delivery names no sender, so the
-// latest producer before it stands in.
-func sendTime(s *spans.Span, senders []spans.Span) (latest uint64) {
+// readyTime returns since when the message of a span has waited, or 0. A span within that of its delivery names no sender,
+// so the latest producer before it stands in.
+func readyTime(s *spans.Span, senders []spans.Span) uint64 {
+	job := s.Job()
+	latest := job.Due
 	for _, sender := range senders {
 		id := sender.ID.String()
 		if id == s.AsText("span:parentID") || id == s.AsText("link:spanID") {
-			return sender.End
+			return job.ReadyAfter(sender.End, &sender)
 		}
 		if sender.Kind == ptrace.SpanKindProducer && sender.Start <= s.Start {
 			latest = max(latest, sender.End)

@@ -25,14 +25,17 @@ import (
 )
 
 // Lag describes the time from the start of the span that sent a message to the start of the span that
-// processed it. For a message that was only received, it ends with the receive span. In its figures, the
-// calls are the messages whose two spans were found.
+// processed it. For a message that was only received, it ends with the receive span. For a job whose spans say
+// when it was due, it begins then. In its figures, the calls are the messages for which both times were found.
 type Lag struct {
 	Now    Figures  `json:"now"`
 	Before *Figures `json:"before,omitempty"`
 	// Skewed is the number of messages that were consumed before they were sent, by their clocks. Their lag
 	// counts as 0.
 	Skewed uint64 `json:"skewed,omitempty"`
+	// Held is the number of runs that are left out because a job queue seems to have held them back: retries, and jobs that
+	// later ones have overtaken, as they do a delayed job or one of a low priority.
+	Held uint64 `json:"held,omitempty"`
 	// OneIn is set if Clew read only one in so many messages.
 	OneIn float64 `json:"oneIn,omitempty"`
 	// Consumers has up to 100, sorted by descending p95.
@@ -71,16 +74,18 @@ type message struct {
 	span  trace.SpanID
 }
 
-// delivery is a consumer's span, and one span that may have sent it a message. Its call has the lag as its
-// duration once that span is found.
+// delivery is a consumer's span, and one span that may have sent it a message. A job that says when it was due
+// needs no sender, and stands for its own message.
 type delivery struct {
 	call
 	message message
-	arrived uint64
+	job     spans.Job
+	// ready is the time from which the message has waited, or 0 while that is unknown.
+	ready, arrived uint64
 	// earliest is the earliest time at which the sender is looked for.
 	earliest uint64
 	// named is set if the consumer names the queue, so that the sender need not.
-	named, received, found, skewed bool
+	named, received, found bool
 }
 
 // deliveries is a sample of the messages of both periods. It is chosen by the ID of the sending span, which
@@ -124,9 +129,9 @@ func (f *finder) measureLag(ctx context.Context) error {
 			f.report("The lag is not compared with the previous period: %s. Choose a shorter time range.", stopped)
 			break
 		}
-		var skewed float64
-		if periods[i], skewed = d.measured(); i == 0 {
-			lag.Skewed, lag.OneIn = whole(skewed), d.Reported()
+		var skewed, held float64
+		if periods[i], skewed, held = d.measured(); i == 0 {
+			lag.Skewed, lag.Held, lag.OneIn = whole(skewed), whole(held), d.Reported()
 		}
 		if stopped != "" {
 			f.report("The lag covers only the newest messages: %s. Choose a shorter time range.", stopped)
@@ -153,8 +158,9 @@ func (f *finder) readMessages(ctx context.Context, d *deliveries, period Period,
 	}
 	for i, where := range conditions {
 		why, err := f.run(ctx, search{within: period, query: func() string {
-			return fmt.Sprintf(`{ %s && (((parent.span:kind = producer || parent.span:kind = client) && %s) || %s) } | by(%s) | select(link:traceID, span:weight, %s, %s)`,
-				where, d.Condition("span:parentID"), d.Condition("link:spanID"), spanfilter.Receives(), outcomeFields, serviceFields)
+			return fmt.Sprintf(`{ %s && (((parent.span:kind = producer || parent.span:kind = client) && %s) || %s || (%s && %s)) } | by(%s) | select(link:traceID, span:weight, %s, %s, %s)`,
+				where, d.Condition("span:parentID"), d.Condition("link:spanID"), spans.MayBeDue(), d.Condition("span:id"),
+				spanfilter.Receives(), outcomeFields, serviceFields, spans.JobFields())
 		}, visit: func(page []traceql.TraceMatch) bool {
 			for k := range page {
 				f.addDeliveries(d, &page[k], i == 0)
@@ -190,7 +196,13 @@ func (f *finder) addDeliveries(d *deliveries, t *traceql.TraceMatch, named bool)
 			if received { // a poll can begin long before the message is sent
 				o.arrived = max(s.End, s.Start)
 			}
-			for _, o.message = range sendersOf(t.ID, &s) {
+			o.job = s.Job()
+			o.ready = o.job.Due
+			senders := sendersOf(t.ID, &s)
+			if o.found = len(senders) == 0 && o.ready != 0 && named; o.found {
+				senders = []message{{t.ID, s.ID}}
+			}
+			for _, o.message = range senders {
 				if o.earliest = s.Start - min(s.Start, uint64(linkLookback)); o.message.trace == t.ID {
 					o.earliest = t.Start
 				}
@@ -259,7 +271,7 @@ func (f *finder) findSenders(ctx context.Context, d *deliveries, period Period) 
 		}
 		within := Period{time.Unix(0, int64(earliest)), period.To.Add(clockSkew)}
 		why, err := f.run(ctx, search{within: f.earlier(within, 0), query: func() string {
-			return "{ " + where + " } | select(span:weight)"
+			return "{ " + where + " } | select(span:weight, " + spans.JobFields() + ")"
 		}, visit: func(page []traceql.TraceMatch) bool {
 			for k := range page {
 				for _, set := range page[k].Spansets {
@@ -281,14 +293,14 @@ func (f *finder) findSenders(ctx context.Context, d *deliveries, period Period) 
 	return "", nil
 }
 
-func (o *delivery) sentBy(s *traceql.SpanMatch) {
-	o.found, o.skewed, o.duration = true, o.arrived < s.Start, o.arrived-min(o.arrived, s.Start)
-	o.weight = max(o.weight, spans.Of(s).Weight)
+func (o *delivery) sentBy(m *traceql.SpanMatch) {
+	s := spans.Of(m)
+	o.found, o.ready, o.weight = true, o.job.ReadyAfter(s.Start, &s), max(o.weight, s.Weight)
 }
 
-// measured returns the messages whose senders were found, sorted by lag. A receive span counts only if its
+// measured returns the messages whose lag is known, sorted by it. A receive span counts only if its
 // service has no process span for the message.
-func (d *deliveries) measured() (sorted []*call, skewed float64) {
+func (d *deliveries) measured() (sorted []*call, skewed, held float64) {
 	type consumed struct {
 		message
 		by *endpoint
@@ -299,18 +311,27 @@ func (d *deliveries) measured() (sorted []*call, skewed float64) {
 			processed[consumed{o.message, o.endpoint}] = true
 		}
 	}
+	var known []*delivery
 	for i := range d.list {
 		o := &d.list[i]
-		if !o.found || o.received && processed[consumed{o.message, o.endpoint}] {
+		isKnown := o.found || o.named && o.ready != 0
+		if isKnown && (!o.received || !processed[consumed{o.message, o.endpoint}]) {
+			known = append(known, o)
+		}
+	}
+	isHeld := heldAmong(known)
+	for _, o := range known {
+		if o.weight *= d.OneIn(); isHeld[o] {
+			held += o.weight
 			continue
 		}
-		if o.weight *= d.OneIn(); o.skewed {
+		if o.duration = o.arrived - min(o.arrived, o.ready); o.arrived < o.ready {
 			skewed += o.weight
 		}
 		sorted = append(sorted, &o.call)
 	}
 	slices.SortFunc(sorted, func(a, b *call) int { return byDuration(*a, *b) })
-	return sorted, skewed
+	return sorted, skewed, held
 }
 
 func (f *finder) describeLag(lag *Lag, current, before []*call) *Lag {

@@ -4004,11 +4004,16 @@ export interface components {
             /** Format: double */
             total: number;
         };
-        /** @description `StatementsLag` describes the time from the start of the span that sent a message to the start of the span that processed it. For a message that was only received, it ends with the receive span. In its figures, the calls are the messages whose two spans were found. */
+        /** @description `StatementsLag` describes the time from the start of the span that sent a message to the start of the span that processed it. For a message that was only received, it ends with the receive span. For a job whose spans say when it was due, it begins then. In its figures, the calls are the messages for which both times were found. */
         StatementsLag: {
             before?: components["schemas"]["StatementsFigures"];
             /** @description `consumers` has up to 100, sorted by descending p95. */
             consumers: components["schemas"]["StatementsConsumerLag"][];
+            /**
+             * Format: int64
+             * @description `held` is the number of runs that are left out because a job queue seems to have held them back: retries, and jobs that later ones have overtaken, as they do a delayed job or one of a low priority.
+             */
+            held?: number;
             lines?: components["schemas"]["StatementsLagLines"];
             now: components["schemas"]["StatementsFigures"];
             /**

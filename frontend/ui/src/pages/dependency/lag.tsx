@@ -51,9 +51,10 @@ export function LagPanel({ queue, time, lag, consumed }: { queue: GraphNode; tim
           </div>
         </div>
       )}
-      {now.calls > 0 && now.calls < consumed * (now.estimatedFrom ? 0.8 : 1) && (
+      {now.calls > 0 && now.calls + (lag.held ?? 0) < consumed * (now.estimatedFrom ? 0.8 : 1) && (
         <p class="dependency-note quiet">The lag covers {groupDigits(now.calls)} of {plural(consumed, 'consumed message')}. The spans that sent the others were not found.</p>
       )}
+      {lag.held && <p class="dependency-note quiet">The lag leaves out {plural(lag.held, 'run')} that the queue seems to have held back: retries, delayed jobs, or jobs of a low priority.</p>}
       {lag.skewed && <p class="dependency-note quiet">The clocks differ: {plural(lag.skewed, 'message')} arrived before being sent, and the lag counts that as 0.</p>}
     </section>
   );

@@ -1,0 +1,64 @@
+package clewapi
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/frontend/analysis/statements"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
+)
+
+// allEdges returns the calls and errors of all edges, also of those from queues.
+func (l *rolesLab) allEdges() (lines []string) {
+	for _, e := range askRoles[graphAnswer](l, "graph").Edges {
+		lines = append(lines, fmt.Sprintf("%s>%s %d/%d", e.From, e.To, e.Now.Calls, e.Now.Errors))
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+func TestHousekeepingIsNoRequest(t *testing.T) {
+	bull := func(service, operation string, kind ptrace.SpanKind) spans.Span {
+		return spans.Span{Service: service, Namespace: "shop", Scope: service, Name: operation + " mails", Kind: kind,
+			Attributes: spans.Attributes{"bullmq.queue.name": "mails", "bullmq.queue.operation": operation}}
+	}
+	request := served("web", "/orders")
+	request.Duration = time.Millisecond
+	add := bull("web", "add", ptrace.SpanKindProducer)
+	l := newRolesLab(t)
+	for second := range 10 {
+		l.chain(second, false, bull("idle", "moveStalledJobsToWait", internalKind))
+		l.chain(second, false, request, add, bull("fetching", "getNextJob", internalKind))
+		l.chain(second, false, request, add, bull("web", "getNextJob", internalKind))
+	}
+	l.Push("shop", true)
+	l.want("services", l.services(), "[fetching 0/0 idle 0/0 web 20/0]")
+	l.want("edges", l.allEdges(), "[user>web 20/0 web>mails 20/0]")
+}
+
+// These libraries have no PRODUCER or CONSUMER spans.
+func TestRunsOfOtherKindsHaveAQueue(t *testing.T) {
+	l := newRolesLab(t)
+	for second := range 10 {
+		due := comparedStart.Add(time.Duration(second)*time.Second + 5*time.Millisecond)
+		l.chain(second, false, served("web", "/reports"), spans.Span{
+			Service: "reports", Name: "JOB Reports.Build", Kind: internalKind, Scope: "OpenTelemetry.Instrumentation.Hangfire",
+			Status: spans.ErrorIf(second < 2), Attributes: spans.Attributes{"job.createdat": due.UTC().Format(time.RFC3339Nano)},
+		})
+		l.chain(second, false,
+			spans.Span{Service: "cron", Name: "mail", Kind: clientKind, Attributes: spans.Attributes{"arq.job.queue": "mails"}},
+			spans.Span{Service: "mailer", Name: "mail", Kind: serverKind, Status: spans.ErrorIf(second < 3),
+				Attributes: spans.Attributes{"arq.job.try": 1, "arq.job.score": due.UnixMilli() + 97}})
+	}
+	l.Push("shop", true)
+	l.want("services", l.services(), "[cron 10/0 mailer 10/3 reports 10/2 web 10/0]")
+	l.want("edges", l.allEdges(), "[cron>mails 10/0 hangfire>reports 10/2 mails>mailer 10/3 user>web 10/0 web>hangfire 10/0]")
+	for queue, want := range map[string]string{"hangfire": "10 0.100", "mails": "10 0.003"} {
+		lag := askRoles[struct{ Lag statements.Lag }](l, "statements", "name", queue, "kind", "queue").Lag.Now
+		l.want("the lag of "+queue, fmt.Sprintf("%d %.3f", lag.Calls, lag.Max), want)
+	}
+}
