@@ -39,11 +39,13 @@ var edgesBeyondSpans = map[string]edgeMiss{
 	// Nothing marks the streams of gRPC.
 	"agent-webflux-grpc/quotes>pricer": {calls: 3},
 	"gin-grpc/trips>places":            {calls: 2},
-	// A run that Celery retries has no error.
-	"celery/celery>worker": {failed: -8},
 	// A batch has no span, or one without its size.
 	"spring-boot3-micrometer-otlp/audit>mailer":  {calls: -25},
 	"spring-boot4-otel-conventions/audit>mailer": {calls: -21},
+	"river/web>river":       {calls: -11},
+	"river-links/web>river": {calls: -11},
+	// The scheduler adds its jobs without a span.
+	"bullmq-appsignal/worker>mails": {calls: -5},
 	// This gateway has a client span for each attempt, and has retried one request twice.
 	"envoy-sidecars-only/istio-ingressgateway>productpage": {calls: 2, failed: 2},
 	// This gateway has only a client span, which has no caller.

@@ -42,9 +42,6 @@ var beyondSpansOfOperations = map[string]map[string]operationTruth{
 	// In gqlgen's spans, bad input looks like any other error.
 	"gqlgen/shop": {"POST /graphql": {}, "query": {15, 0}, "mutation OrderNothing": {9, 9}},
 
-	// A run that Celery retries has no error.
-	"celery/worker": {"run/charge": {18, 2}},
-
 	// A panic that is not caught leaves only a span without a code.
 	"axum-conventions/kiosk": {"GET /uncaught/{n}": {5, 0}},
 	"axum-plain/kiosk":       {"GET /uncaught/{n}": {5, 0}},

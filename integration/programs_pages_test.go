@@ -15,7 +15,12 @@ import (
 )
 
 // wantedNotices has the notices about requests that a service of a recording deserves. All other set-ups are right.
-var wantedNotices = map[string][]string{"fastapi-python-m/api": {"one-trace"}}
+var wantedNotices = map[string][]string{
+	"fastapi-python-m/api": {"one-trace"},
+	// These take all jobs at one endpoint.
+	"bullmq/web": {"one-operation"}, "bullmq-5/web": {"one-operation"}, "bullmq-appsignal/web": {"one-operation"},
+	"river/web": {"one-operation"}, "river-links/web": {"one-operation"},
+}
 
 // programPages asks for the pages of one recording.
 type programPages struct {

@@ -77,6 +77,7 @@ func TestRealPrograms(t *testing.T) {
 				checkProgram(t, p, file, end)
 				programPages{t, p, program, end}.check()
 				programPages{t, p, program, end}.checkCalls(file)
+				programPages{t, p, program, end}.checkQueues(file)
 				programPages{t, p, program, end}.checkIstioPage(string(reference))
 			})
 		}
@@ -129,6 +130,11 @@ func checkProgram(t *testing.T, p *harness.Process, truthFile string, end time.T
 // recordedTime has the seconds and the rest of a time: nanoseconds in OTLP, and microseconds in Zipkin.
 var recordedTime = regexp.MustCompile(`((?:UnixNano|"timestamp)": ?"?)(\d{10})(\d+)`)
 
+// dueTime has the text before the time at which a job is due, and that time up to its seconds.
+var dueTime = regexp.MustCompile(`("repeat:\w+:|"scheduled_at","value":\{"stringValue":")(\d{10}|[\dT:-]{19})`)
+
+const dueLayout = "2006-01-02T15:04:05"
+
 // sendRecording sends the lines of a file, if it exists, to the tenant that is named like its folder. The spans are moved
 // by whole minutes, so that they end shortly before a time.
 func sendRecording(t *testing.T, file, address string, end time.Time) {
@@ -175,7 +181,14 @@ func movedTo(text []byte, end time.Time) []byte {
 	for _, m := range matches {
 		copy(text[m[4]:m[5]], strconv.FormatInt(secondsAt(m)+shift, 10))
 	}
-	return text
+	return dueTime.ReplaceAllFunc(text, func(found []byte) []byte {
+		parts := dueTime.FindSubmatch(found)
+		if date, err := time.Parse(dueLayout, string(parts[2])); err == nil {
+			return date.Add(time.Duration(shift)*time.Second).AppendFormat(slices.Clone(parts[1]), dueLayout)
+		}
+		seconds, _ := strconv.ParseInt(string(parts[2]), 10, 64)
+		return strconv.AppendInt(slices.Clone(parts[1]), seconds+shift, 10)
+	})
 }
 
 func TestEveryDialectIsShown(t *testing.T) {
