@@ -97,13 +97,17 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 			return nil, notCompared("no other trace of that time has a call of this operation that did not fail: name a trace to compare with", &out.completeness)
 		}
 		restrictQuery(ctx, &out.Typical.Query)
-		req.traces[1], req.spans[1] = []trace.ID{out.Typical.Trace}, out.Typical.Span
+		req.traces[1], req.spans[1] = []trace.ID{out.Typical.Trace}, trace.SpanID{}
 	}
 	second, err := a.treeOf(ctx, t, req.traces[1], req.spans[1], &out.answer)
 	if err != nil {
 		return nil, err
 	}
-	if !req.spans[0].IsZero() && req.spans[1].IsZero() {
+	if out.Typical != nil {
+		if first, second = out.Typical.Pair(first, second); second == nil {
+			return nil, notCompared(fmt.Sprintf("trace %s has no span %s", out.Typical.Trace, out.Typical.Span), &out.completeness)
+		}
+	} else if !req.spans[0].IsZero() && req.spans[1].IsZero() {
 		if second = second.Like(first); second == nil {
 			return nil, notCompared(fmt.Sprintf("trace %s has no span of the operation of span %s: compare the whole traces", req.traces[1][0], req.spans[0]), &out.completeness)
 		}

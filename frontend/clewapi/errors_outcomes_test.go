@@ -137,6 +137,22 @@ func TestLinksFollowTheTenantsOutcomes(t *testing.T) {
 	l.want("the slow calls", slow.StoredSpans, "10")
 }
 
+// askTool returns the answer of a tool of MCP, without the escapes of its quotes.
+func (l *rolesLab) askTool(source *limits.Source, tool string, arguments map[string]string) string {
+	options := frontend.Options{Multitenancy: true, Limits: source}
+	routes := http.NewServeMux()
+	routes.Handle("/api/", tempoapi.New(frontend.DefaultConfig(), l.Querier, l.Querier, options))
+	routes.Handle("/api/clew/", New(frontend.DefaultConfig(), l.Querier, options))
+	call, _ := json.Marshal(map[string]any{"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": map[string]any{"name": tool, "arguments": arguments}})
+	r := httptest.NewRequest(http.MethodPost, "/api/mcp", strings.NewReader(string(call)))
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("Accept", "application/json, text/event-stream")
+	r.Header.Set(tenant.Header, "shop")
+	w := httptest.NewRecorder()
+	mcpapi.New(routes, "1", frontend.DefaultConfig()).ServeHTTP(w, r)
+	return strings.ReplaceAll(w.Body.String(), `\"`, `"`)
+}
+
 func TestToolsFollowTheTenantsOutcomes(t *testing.T) {
 	l := newRolesLab(t)
 	l.chain(0, false, answering(served("web", "/"), 499), answering(calling("web", "reviews"), 429), answering(served("reviews", "/list"), 429))
@@ -147,11 +163,6 @@ func TestToolsFollowTheTenantsOutcomes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	options := frontend.Options{Multitenancy: true, Limits: source}
-	routes := http.NewServeMux()
-	routes.Handle("/api/v2/", tempoapi.New(frontend.DefaultConfig(), l.Querier, l.Querier, options))
-	routes.Handle("/api/clew/", New(frontend.DefaultConfig(), l.Querier, options))
-	tools := mcpapi.New(routes, "1", frontend.DefaultConfig())
 	for _, c := range []struct {
 		tool      string
 		arguments map[string]string
@@ -160,14 +171,7 @@ func TestToolsFollowTheTenantsOutcomes(t *testing.T) {
 		{"get-trace", map[string]string{"trace_id": fmt.Sprintf("%x", spans.TraceID(1))}, `"errorCount":1,"refusedCount":1,"cancelledCount":1,`},
 		{"get-errors", map[string]string{"outcome": "cancelled", "end": fmt.Sprint(comparedStart.Unix() + 600)}, `HTTP 499`},
 	} {
-		call, _ := json.Marshal(map[string]any{"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": map[string]any{"name": c.tool, "arguments": c.arguments}})
-		r := httptest.NewRequest(http.MethodPost, "/api/mcp", strings.NewReader(string(call)))
-		r.Header.Set("Content-Type", "application/json")
-		r.Header.Set("Accept", "application/json, text/event-stream")
-		r.Header.Set(tenant.Header, "shop")
-		w := httptest.NewRecorder()
-		tools.ServeHTTP(w, r)
-		if got := strings.ReplaceAll(w.Body.String(), `\"`, `"`); !strings.Contains(got, c.want) {
+		if got := l.askTool(source, c.tool, c.arguments); !strings.Contains(got, c.want) {
 			t.Errorf("%s lacks %s: %s", c.tool, c.want, got)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/genai"
 	"github.com/clewtrace/clew/frontend/analysis/origin"
+	"github.com/clewtrace/clew/frontend/analysis/request"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/engine/errorkind"
@@ -27,6 +28,8 @@ type outcomesAnswer struct {
 	answer
 	// Spans leaves out those that are ok, unless their status is error.
 	Spans []endedSpan `json:"spans"`
+	// Request is the span by which the trace is known, if that is not the root.
+	Request *request.Summary `json:"request,omitempty"`
 	// Origin is the ID of the span in which the failure of the request arises, or else the first failure. After a timeout,
 	// that span need not have failed itself. It is omitted if no span has failed.
 	Origin string `json:"origin,omitempty"`
@@ -67,11 +70,11 @@ func (a *api) outcomes(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	out.Models = genai.MayBeIn(found)
 	overrules, err := a.overrulesOf(ctx, t, found, &out.answer)
-	out.add(memory.Of(ctx), found, overrules)
+	out.add(memory.Of(ctx), found, a.fe.Derived(t), overrules)
 	return out, err
 }
 
-func (out *outcomesAnswer) add(account *memory.Account, t *trace.Trace, overrules traffic.Overrules) {
+func (out *outcomesAnswer) add(account *memory.Account, t *trace.Trace, rules *derived.Rules, overrules traffic.Overrules) {
 	all := make([]int32, len(t.Spans))
 	for i := range all {
 		all[i] = int32(i)
@@ -84,6 +87,13 @@ func (out *outcomesAnswer) add(account *memory.Account, t *trace.Trace, overrule
 			out.Spans = append(out.Spans, endedSpan{t.Spans[i].ID.String(), outcome, code.Label(), shortWords(said.Sentence()), shortWords(rootCauseOf(s))})
 		}
 	}
+	if account.Keep(int64(len(t.Spans))*spans.TreeBytesPerSpan) != nil {
+		out.addTruncation("there was not enough memory to find the request and the origin of a failure")
+		return
+	}
+	tree := spans.TreeOf(t)
+	chosen := request.InTrace(t, tree, rules, endingOf)
+	out.Request = chosen.BelowRoot()
 	if !slices.ContainsFunc(out.Spans, func(s endedSpan) bool { return s.Outcome == derived.OutcomeFailed }) {
 		return
 	}
@@ -91,8 +101,7 @@ func (out *outcomesAnswer) add(account *memory.Account, t *trace.Trace, overrule
 		out.addTruncation("there was not enough memory to find the origin of the failure")
 		return
 	}
-	causes := origin.OfTrace(t, endingOf)
-	s := &t.Spans[causes.Origin(causes.First())]
+	s := &t.Spans[origin.OfTree(t, tree, endingOf).OfRequest(chosen.Ended)]
 	out.Origin = s.ID.String()
 	out.OriginKind = s.Kind
 }

@@ -124,8 +124,8 @@ func TestOutcomesWithoutMemoryForTheOrigin(t *testing.T) {
 	ctx, leave := memory.New(1, "budget", nil, nil).Account(t.Context())
 	defer leave()
 	var whole, short outcomesAnswer
-	whole.add(nil, ft.Shop(), traffic.Overrules{})
-	short.add(memory.Of(ctx), ft.Shop(), traffic.Overrules{})
+	whole.add(nil, ft.Shop(), nil, traffic.Overrules{})
+	short.add(memory.Of(ctx), ft.Shop(), nil, traffic.Overrules{})
 	if whole.Origin == "" || len(whole.Lacks) > 0 {
 		t.Errorf("without a limit: %+v", whole)
 	}

@@ -24,7 +24,7 @@ var (
 	docListed = apispec.Count("limit", "The number of traces. The tenant's limit on results applies.").With("default", defaultListed)
 	docSort   = apispec.Choice("sort", "Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans.",
 		"newest", "slowest", "slowest-span").With("default", "newest")
-	docOutcomes = apispec.Flag("outcomes", "Adds whether each request has failed, and where. That takes up to two more searches.")
+	docOutcomes = apispec.Flag("outcomes", "Adds the request of each trace, whether it has failed, and where. That takes one more search, and up to four if spans have failed.")
 
 	// docSubject has the parameters of subjectOf.
 	docSubject = []apispec.Param{

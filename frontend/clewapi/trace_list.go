@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/listing"
+	"github.com/clewtrace/clew/frontend/analysis/request"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -44,12 +45,14 @@ type traceList struct {
 
 // listedTrace summarizes a whole trace. RootService and RootOperation are empty if it has no root span.
 type listedTrace struct {
-	TraceID       string  `json:"traceId"`
-	RootService   string  `json:"rootService,omitempty"`
-	RootOperation string  `json:"rootOperation,omitempty"`
-	Start         float64 `json:"start"`
-	Duration      float64 `json:"duration"`
-	Spans         int     `json:"spans"`
+	TraceID       string `json:"traceId"`
+	RootService   string `json:"rootService,omitempty"`
+	RootOperation string `json:"rootOperation,omitempty"`
+	// Request is the span by which the trace is known, if that is not the root. It needs the parameter outcomes.
+	Request  *request.Summary `json:"request,omitempty"`
+	Start    float64          `json:"start"`
+	Duration float64          `json:"duration"`
+	Spans    int              `json:"spans"`
 	// Errors counts the spans with the error status, or with the parameter outcomes those that have failed.
 	Errors int `json:"errors"`
 	// Orphans counts the spans whose parent is missing.
@@ -271,7 +274,11 @@ func (a *api) addOutcomes(ctx context.Context, t tenant.ID, l listRequest, out *
 // setOutcome also has the errors counted by their outcomes, if all are known. o may be nil.
 func (t *listedTrace) setOutcome(o *listing.Outcome) {
 	t.Outcome = o
-	if o == nil || o.Failures == nil {
+	if o == nil {
+		return
+	}
+	t.Request = o.Request
+	if o.Failures == nil {
 		return
 	}
 	t.Errors = 0

@@ -64,6 +64,12 @@ func (v *value) number() float64 {
 	return n
 }
 
+// text returns "" for what is not a string.
+func (v *value) text() string {
+	s, _ := v.token.(string)
+	return s
+}
+
 // eachList calls visit for all lists in a value.
 func (v *value) eachList(visit func(*value)) {
 	if v.token == openList {

@@ -121,6 +121,9 @@ func (t *tool) call(r *http.Request, tempo http.Handler, call *mcp.CallToolReque
 			got, err = ask(r.WithContext(records.Without(r.Context())), tempo, path, v)
 			got.note = "\nThe trace's log records are left out, because the answer would be too long with them. To see some, select their spans with the argument query."
 		}
+		if err == nil && t.isSearch {
+			got = withRequests(got, given["environment"], get)
+		}
 		if warning != "" {
 			got.body = withMember(got.body, "warning", warning)
 		}

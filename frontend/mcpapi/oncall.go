@@ -89,7 +89,7 @@ var onCall = []tool{{
 	name:        "find-traces-by-value",
 	description: "Finds the traces that have an ID or a value anywhere, whatever its key: that of a user, an order, a request, a span or a trace.",
 	arguments:   []argument{{"text", "The ID or value", true}, startArgument, endArgument, environmentArgument},
-	request:     own("find", nil),
+	request:     own("find", url.Values{"outcomes": {"true"}}),
 	shorten:     shortening{advice: "give a shorter time"},
 }}
 

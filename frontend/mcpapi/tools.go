@@ -22,6 +22,8 @@ type tool struct {
 	text string
 	// isTrace is set if the answer is a trace with its log records.
 	isTrace bool
+	// isSearch is set if the answer is a list of traces from Tempo's API.
+	isSearch bool
 	// shorten applies to an answer that is too long.
 	shorten shortening
 }
@@ -43,7 +45,8 @@ var tools = slices.Concat(tempoTools, onCall, []tool{breakdownTool}, languageMod
 // tempoTools have the names of Tempo's own MCP server.
 var tempoTools = []tool{{
 	name:        "traceql-search",
-	description: "Finds traces with a TraceQL query, the newest first, at most 20. Each comes with its duration, its services and the first spans that match. The field next of the answer, given back, gets those behind the last one.",
+	description: "Finds traces with a TraceQL query, the newest first, at most 20. Each comes with its duration, its services and the first spans that match. Where the root only carries the request, as a proxy does, request has its route or operation and its outcome. The field next of the answer, given back, gets those behind the last one.",
+	isSearch:    true,
 	arguments:   []argument{{"query", "What to select, as in { resource.service.name = \"checkout\" && span:outcome = \"failed\" }. The other outcomes are ok, refused and cancelled.", true}, startArgument, endArgument, environmentArgument, {name: "next", description: "The field next of the last answer to the same query."}},
 	request: func(a map[string]string) (string, url.Values) {
 		v := queryParams(a)

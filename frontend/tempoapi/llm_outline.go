@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/outline"
+	"github.com/clewtrace/clew/frontend/analysis/request"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -25,9 +26,11 @@ const maxParts = 8
 
 // traceSummary tells a language model what a whole trace did, whichever of its spans the answer has.
 type traceSummary struct {
-	DurationMs float64 `json:"durationMs"`
-	SpanCount  int     `json:"spanCount"`
-	ErrorCount int     `json:"errorCount"`
+	// Request is the span by which the trace is known, if that is not the root.
+	Request    *request.Summary `json:"request,omitempty"`
+	DurationMs float64          `json:"durationMs"`
+	SpanCount  int              `json:"spanCount"`
+	ErrorCount int              `json:"errorCount"`
 	// These spans are no errors, whatever their status is.
 	RefusedCount   int `json:"refusedCount,omitempty"`
 	CancelledCount int `json:"cancelledCount,omitempty"`
@@ -79,20 +82,20 @@ func (a *api) summarize(r *http.Request, answer *llmTrace, whole *trace.Trace, l
 	} else if err != nil {
 		return err
 	}
-	return answer.shorten(r.Context(), whole, overrules, limit)
+	return answer.shorten(r.Context(), whole, a.fe.Derived(id), overrules, limit)
 }
 
 // shorten keeps at most limit spans, and adds the summary of the whole trace, from which they were selected.
-func (a *llmTrace) shorten(ctx context.Context, whole *trace.Trace, overrules traffic.Overrules, limit int) error {
+func (a *llmTrace) shorten(ctx context.Context, whole *trace.Trace, rules *derived.Rules, overrules traffic.Overrules, limit int) error {
 	err := memory.Of(ctx).Keep(int64(len(whole.Spans)) * outline.BytesPerSpan)
 	if err != nil {
 		return err
 	}
-	tree := outline.New(whole, overrules.InTrace(whole))
+	tree := outline.New(whole, rules, overrules.InTrace(whole))
 	s := summarize(tree)
 	if selected := len(a.trace.Spans); selected > limit {
 		if a.trace != whole {
-			tree = outline.New(a.trace, overrules.InTrace(a.trace))
+			tree = outline.New(a.trace, rules, overrules.InTrace(a.trace))
 		}
 		a.trace = a.trace.Only(s.choose(tree, limit))
 		a.partial = joinClauses(a.partial, fmt.Sprintf("%d of %d spans are left out: repeated siblings, and then the shortest. A TraceQL query selects others",
@@ -106,6 +109,7 @@ func summarize(tree *outline.Tree) *traceSummary {
 	_, length := tree.Bounds()
 	services, operations := tree.CriticalPath()
 	s := &traceSummary{DurationMs: milliseconds(length), SpanCount: len(tree.All), Services: criticalParts(services), Operations: criticalParts(operations)}
+	s.Request = tree.Request.BelowRoot()
 	for i := range s.Operations {
 		s.Operations[i].Name = operations[i].Longest.Name()
 	}

@@ -62,7 +62,7 @@ type picture struct {
 
 // Draw writes a trace, which must have a span: a summary, the waterfall, and the details of the failed spans.
 func Draw(w io.Writer, t *trace.Trace, o Options) error {
-	p := &picture{Options: o, Tree: outline.New(t, endingsIn(t, o.Outcomes)), out: bufio.NewWriter(w), trace: t, styles: map[string]terminal.Style{}}
+	p := &picture{Options: o, Tree: outline.New(t, nil, endingsIn(t, o.Outcomes)), out: bufio.NewWriter(w), trace: t, styles: map[string]terminal.Style{}}
 	p.measure()
 	p.Choose(p.focus, o.Limit)
 	p.summary()
@@ -132,7 +132,12 @@ func (p *picture) summary() {
 	if len(environments) > 0 {
 		when += " in " + strings.Join(slices.Sorted(maps.Keys(environments)), ", ")
 	}
-	p.line(piece{terminal.Bold, p.Roots[0].Service + " " + p.Roots[0].Name()})
+	title := p.Roots[0].Service + " " + p.Roots[0].Name()
+	if r := p.Request.BelowRoot(); r != nil {
+		title = r.Service + " " + r.Operation
+		facts = append(facts, strings.TrimSpace(string(r.Outcome)+" "+r.Status))
+	}
+	p.line(piece{terminal.Bold, title})
 	p.paragraph("trace " + p.trace.ID.String())
 	p.paragraph(when)
 	p.paragraph(strings.Join(facts, ", "))

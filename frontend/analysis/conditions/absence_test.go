@@ -66,7 +66,7 @@ func TestAbsenceIsWithdrawnOnlyIfItsSpansArrive(t *testing.T) {
 	const start = begins + 40*60
 	rng := rand.New(rand.NewPCG(1, 1))
 	all := requestsOf(rng, start+600, 60, during(shape{perMinute: 60}, shape{perMinute: 60}, 0, 0))
-	without := func(from, to float64) (some []request) {
+	without := func(from, to float64) (some []arrival) {
 		for _, r := range all {
 			if r.at < from || r.at >= to {
 				some = append(some, r)
@@ -76,7 +76,7 @@ func TestAbsenceIsWithdrawnOnlyIfItsSpansArrive(t *testing.T) {
 	}
 	_, known := pagesOf(Service, without(start, math.Inf(1)), start, start+330, Absent)
 	for name, c := range map[string]struct {
-		arrived   []request
+		arrived   []arrival
 		withdrawn bool
 	}{
 		"all":             {all, true},
@@ -93,9 +93,9 @@ func TestAbsenceIsWithdrawnOnlyIfItsSpansArrive(t *testing.T) {
 func TestTimerThatStops(t *testing.T) {
 	for period, due := range map[float64]float64{10: 6 * 60, 60: 7 * 60, 300: 17 * 60, 1200: 62 * 60} {
 		const stops = begins + 3*3600
-		var runs []request
+		var runs []arrival
 		for at := begins + 3.0; at < stops; at += period {
-			runs = append(runs, request{at, 1, derived.OutcomeOK})
+			runs = append(runs, arrival{at, 1, derived.OutcomeOK})
 		}
 		last := runs[len(runs)-1].at
 		pages, _ := pagesOf(Job, runs, begins, last+due, Absent)
@@ -186,6 +186,6 @@ func TestOnlyADismissedAbsenceBecomesAHabit(t *testing.T) {
 	}
 }
 
-func requestsBefore(all []request, end float64) []request {
-	return slices.DeleteFunc(slices.Clone(all), func(r request) bool { return r.at >= end })
+func requestsBefore(all []arrival, end float64) []arrival {
+	return slices.DeleteFunc(slices.Clone(all), func(r arrival) bool { return r.at >= end })
 }

@@ -19,6 +19,8 @@ const (
 	surveyStep = 10
 	// minOutsideShare of some requests make them an entry, if no traced service has sent those.
 	minOutsideShare = 0.25
+	// minCarriedShare of its calls make a service a carrier. An application has a few without a route, such as a crawler's.
+	minCarriedShare = 0.25
 )
 
 // steps has a count for each step of the survey.
@@ -35,6 +37,10 @@ func (s steps) sum(from, to int) (total float64) {
 type service struct {
 	// served counts its calls. Of those, parentless have no caller, and unrouted are a proxy's that name no route.
 	served, parentless, unrouted steps
+	// carried counts the calls that may only pass a GraphQL operation on: those of a proxy, and those without a route of
+	// their own. executes is set if the service has such operations itself.
+	carried  steps
+	executes bool
 	// callers has the calls from each service.
 	callers map[rollups.Node]steps
 	// takes has the messages from each queue.
@@ -150,6 +156,11 @@ func (s *survey) addOperations(series *rollups.Series) {
 		if series.Facts.Has(derived.Proxy) && !series.Facts.Has(derived.Routed) {
 			sv.unrouted = s.plus(sv.unrouted, series)
 		}
+		if series.Facts.Has(derived.GraphQLOperation) {
+			sv.executes = true
+		} else if series.Facts.Has(derived.Proxy|derived.GraphQLPath) || !series.Facts.Has(derived.Routed) {
+			sv.carried = s.plus(sv.carried, series)
+		}
 	}
 }
 
@@ -198,11 +209,30 @@ func (s *survey) sharesOf(sv *service) shares {
 	return shares{outside / served, (outside - sv.parentless.sum(first, end)) / served, sv.unrouted.sum(first, end) / served}
 }
 
-// isBehindProxy reports whether a service is called by an entry that mixes all requests into a few operations.
+// isBehindProxy reports whether a service is called by an entry that mixes all requests into a few operations, or that
+// cannot show the failures of its GraphQL operations.
 func (s *survey) isBehindProxy(sv *service) bool {
 	for caller := range sv.callers {
 		if of := s.sharesOf(s.service(caller)); of.outside >= minOutsideShare && of.unrouted > 1-minOutsideShare {
 			return true
+		}
+	}
+	return sv.executes && s.isCarriedTo(sv)
+}
+
+// isCarriedTo reports whether calls from outside may reach a service through others that only pass them on.
+func (s *survey) isCarriedTo(sv *service) bool {
+	for reached, i := []*service{sv}, 0; i < len(reached); i++ {
+		for caller := range reached[i].callers {
+			from := s.service(caller)
+			carries := from.carried != nil && from.carried.sum(0, s.steps) >= minCarriedShare*from.served.sum(0, s.steps)
+			if !carries || slices.Contains(reached, from) {
+				continue
+			}
+			if s.sharesOf(from).outside >= minOutsideShare {
+				return true
+			}
+			reached = append(reached, from)
 		}
 	}
 	return false

@@ -9,6 +9,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/frontend/analysis/request"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -118,19 +119,22 @@ func (h *harmCheck) isExcusedBy(d *discount) bool {
 }
 
 // withoutMadeGood discounts the failures of messages that succeed on a later attempt, and those of calls in a request
-// that succeeds, as after a proxy's retry. It returns nil if there are none.
+// that succeeds all the same, as after a proxy's retry. It returns nil if there are none.
 func (h *harmCheck) withoutMadeGood(ctx context.Context) *discount {
 	if h.condition.Signal == Slow {
 		return nil
 	}
-	fields := "kind, resource.service.name, span:parentID, " + spans.OutcomeFields + ", " + semconv.Fields(semconv.MessageID)
-	traces, err := h.spansIn(ctx, idsOf(h.harmed), h.around(h.from, h.to), "nestedSetParent < 0 || kind = consumer || kind = producer", fields)
+	fields := request.Fields + ", span:parentID, " + semconv.Fields(semconv.MessageID)
+	condition := "kind = consumer || kind = producer"
+	if h.condition.Type != Consumer {
+		condition += " || " + request.Condition
+	}
+	traces, err := h.spansIn(ctx, idsOf(h.harmed), h.around(h.from, h.to), condition, fields, spansOfRequest)
 	var failures, lost float64
 	for i := range h.harmed {
-		others := traces[h.harmed[i].ID]
 		for _, failed := range spans.In(&h.harmed[i]) {
 			failures++
-			if !slices.ContainsFunc(others, func(s spans.Span) bool { return makesGood(&s, &failed, others) }) {
+			if !isMadeGood(&failed, traces[h.harmed[i].ID]) {
 				lost++
 			}
 		}
@@ -141,15 +145,23 @@ func (h *harmCheck) withoutMadeGood(ctx context.Context) *discount {
 	return &discount{harm: lost / failures, requests: 1}
 }
 
-// makesGood reports whether a span of a trace shows that a failed one did no harm.
-func makesGood(s, failed *spans.Span, trace []spans.Span) bool {
+// isMadeGood reports whether some spans of a trace show that a failed one did no harm.
+func isMadeGood(failed *spans.Span, trace []spans.Span) bool {
+	if failed.Kind == ptrace.SpanKindConsumer {
+		return slices.ContainsFunc(trace, func(s spans.Span) bool { return redelivers(&s, failed, trace) })
+	}
+	c, ok := request.InMatches(trace, func(i int) derived.Outcome { return trace[i].Outcome() })
+	if at := slices.IndexFunc(trace, func(s spans.Span) bool { return s.ID == failed.ID && s.Kind == failed.Kind }); at >= 0 {
+		failed = &trace[at] // which has more fields
+	}
+	return ok && c.MakesGood(trace, failed)
+}
+
+// redelivers reports whether a span is a later, successful attempt at the message of a failed one.
+func redelivers(s, failed *spans.Span, trace []spans.Span) bool {
 	parent := s.AsText("span:parentID")
 	if s.ID == failed.ID || s.Outcome() != derived.OutcomeOK && s.Outcome() != derived.OutcomeUnknown {
 		return false
-	}
-	if failed.Kind != ptrace.SpanKindConsumer {
-		isRoot := strings.Trim(parent, "0") == "" && s.Kind == ptrace.SpanKindServer && s.Service != failed.Service
-		return isRoot && s.Code() == 0 && s.Start <= failed.Start && s.End >= failed.End
 	}
 	// The messages of a batch share their parent too.
 	message := messageOf(failed)
@@ -240,7 +252,7 @@ func (h *harmCheck) sharesIn(ctx context.Context, sample []traceql.TraceMatch, f
 	if len(named) == 0 {
 		return nil
 	}
-	traces, _ := h.spansIn(ctx, idsOf(sample), h.around(from, to), traffic.Or(named...), semconv.Fields(keys))
+	traces, _ := h.spansIn(ctx, idsOf(sample), h.around(from, to), traffic.Or(named...), semconv.Fields(keys), spansOfTrace)
 	shares := map[customer]float64{}
 	for _, all := range traces {
 		for _, key := range keys {

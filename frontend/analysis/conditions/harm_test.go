@@ -231,9 +231,9 @@ func TestUnreadMinutesEndNothing(t *testing.T) {
 }
 
 func TestJobFiresAfterThreeFailedRuns(t *testing.T) {
-	var runs []request
+	var runs []arrival
 	for run := range 12 {
-		runs = append(runs, request{float64(begins + 900*run), 1, derived.OutcomeOK})
+		runs = append(runs, arrival{float64(begins + 900*run), 1, derived.OutcomeOK})
 		if run >= 6 && run < 9 {
 			runs[run].outcome = derived.OutcomeFailed
 		}

@@ -1,6 +1,7 @@
 package conditions
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -15,10 +16,11 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// A sample has about sampledTraces traces, and up to spansOfTrace spans of each.
+// A sample has about sampledTraces traces, and up to spansOfTrace spans of each. To find its request takes more.
 const (
-	sampledTraces = 150
-	spansOfTrace  = 50
+	sampledTraces  = 150
+	spansOfTrace   = 50
+	spansOfRequest = 300
 )
 
 func (j *judge) profile(n rollups.Node) *traffic.Profile {
@@ -59,7 +61,7 @@ func timeRange(from, to rollups.Minute) storage.TimeRange {
 }
 
 func (j *judge) search(ctx context.Context, s spans.Selection) ([]traceql.TraceMatch, error) {
-	s.SpansOfTrace = spansOfTrace
+	s.SpansOfTrace = cmp.Or(s.SpansOfTrace, spansOfTrace)
 	found, err := spans.Reader{Source: j.source, Tenant: j.tenant}.First(ctx, s)
 	if err != nil {
 		return nil, err
@@ -77,14 +79,14 @@ func (j *judge) sample(ctx context.Context, query string, within storage.TimeRan
 	return j.search(ctx, s)
 }
 
-// spansIn returns the spans of some traces that meet a condition, with some fields.
-func (j *judge) spansIn(ctx context.Context, ids []trace.ID, within storage.TimeRange, condition, fields string) (map[trace.ID][]spans.Span, error) {
+// spansIn returns up to most spans of each of some traces that meet a condition, with some fields.
+func (j *judge) spansIn(ctx context.Context, ids []trace.ID, within storage.TimeRange, condition, fields string, most int) (map[trace.ID][]spans.Span, error) {
 	byTrace := map[trace.ID][]spans.Span{}
 	if len(ids) == 0 {
 		return byTrace, nil
 	}
 	query := fmt.Sprintf("{ %s } | select(%s)", condition, fields)
-	found, err := j.search(ctx, spans.Selection{Query: query, Within: within, Sample: spans.ByID(ids), Page: len(ids)})
+	found, err := j.search(ctx, spans.Selection{Query: query, Within: within, Sample: spans.ByID(ids), Page: len(ids), SpansOfTrace: most})
 	for i := range found {
 		byTrace[found[i].ID] = spans.In(&found[i])
 	}

@@ -18,8 +18,8 @@ const (
 	begins                = 60 * hour
 )
 
-// request is one that starts at a second.
-type request struct {
+// arrival is a request that starts at a second.
+type arrival struct {
 	at, seconds float64
 	outcome     derived.Outcome
 }
@@ -30,13 +30,13 @@ type shape struct {
 }
 
 // requestsOf returns independent requests up to a second. They take about 50 ms.
-func requestsOf(rng *rand.Rand, end, most float64, at func(second float64) shape) (all []request) {
+func requestsOf(rng *rand.Rand, end, most float64, at func(second float64) shape) (all []arrival) {
 	for t := float64(begins); t < end; t += rng.ExpFloat64() * 60 / most {
 		s := at(t)
 		if rng.Float64() >= s.perMinute/most {
 			continue
 		}
-		r := request{t, 0.05*math.Exp(0.3*rng.NormFloat64()) + s.delay, derived.OutcomeOK}
+		r := arrival{t, 0.05*math.Exp(0.3*rng.NormFloat64()) + s.delay, derived.OutcomeOK}
 		switch dice := rng.Float64(); {
 		case dice < s.failing:
 			r.outcome = derived.OutcomeFailed
@@ -49,7 +49,7 @@ func requestsOf(rng *rand.Rand, end, most float64, at func(second float64) shape
 }
 
 // entryAt returns the counts from a minute on, as they are at a second. Spans arrive five seconds after their end.
-func entryAt(t Type, all []request, from int, now float64) *Entry {
+func entryAt(t Type, all []arrival, from int, now float64) *Entry {
 	e := &Entry{Type: t, Service: "web", First: origin + rollups.Minute(from), Minutes: make([]Minute, int(now/60)-from+1)}
 	for _, r := range all {
 		if r.at < 60*float64(from) || r.at+r.seconds+5 > now {
@@ -75,7 +75,7 @@ type page struct {
 
 // pagesOf runs a round 30 seconds after each minute between two seconds, as the background does. It also returns the
 // conditions in their last forms.
-func pagesOf(t Type, all []request, from, to float64, signals ...Signal) (pages []page, known []Condition) {
+func pagesOf(t Type, all []arrival, from, to float64, signals ...Signal) (pages []page, known []Condition) {
 	for now := 60*math.Floor(from/60) + 30; now <= to; now += 60 {
 		first := max(int(now/60)-12-History, 0)
 		e := entryAt(t, all, first, now)

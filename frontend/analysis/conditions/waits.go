@@ -184,7 +184,7 @@ func (j *judge) readWaits(ctx context.Context, e *Entry) error {
 	}
 	slices.SortFunc(ids, func(a, b trace.ID) int { return slices.Compare(a[:], b[:]) })
 	sending := traffic.Or(spanfilter.CallsAndStages(rollups.Node{Name: e.Name, Kind: rollups.Queue}), spanfilter.UnnamedProducer())
-	senders, err := j.spansIn(ctx, slices.Compact(ids), timeRange(j.first, j.To), sending, spans.JobFields())
+	senders, err := j.spansIn(ctx, slices.Compact(ids), timeRange(j.first, j.To), sending, spans.JobFields(), spansOfTrace)
 	for i := range taken {
 		for _, s := range spans.In(&taken[i]) {
 			sentAt := readyTime(&s, slices.Concat(senders[taken[i].ID], senders[linkedTrace(&s, taken[i].ID)]))

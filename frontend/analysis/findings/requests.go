@@ -475,7 +475,7 @@ func (fl *fleet) surplusOfCalled(calls []*span) map[identity]int {
 // hasRoute reports whether a span is a request whose name tells its endpoint. A proxy may give all requests one name.
 func (fl *fleet) hasRoute(s *span) bool {
 	isUnrouted := s.proxy && !fl.traits[sentOperation{s.service, s.operation, s.sentKind}].Has(derived.Routed)
-	return s.role == derived.RoleRequest && !isUnrouted
+	return s.role == derived.RoleRequest && !isUnrouted && !s.carries
 }
 
 // endpointOf returns the first span of a call's request that has a route.

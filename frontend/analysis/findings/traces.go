@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/findings/parts"
 	"github.com/clewtrace/clew/frontend/analysis/origin"
+	"github.com/clewtrace/clew/frontend/analysis/request"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
@@ -32,11 +33,11 @@ const (
 )
 
 // allSpans selects the fields that are read of each span.
-var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, span:parentID, resource.service.name, resource.service.namespace, " +
+var allSpans = "{ } | select(" + request.Fields + ", span:parentID, resource.service.namespace, " +
 	"resource." + semconv.K8sPod + ", resource." + semconv.HostName + ", resource." + semconv.ServiceVersion + ", " +
 	"resource." + semconv.K8sNode + ", " +
-	"span:operation, kind, span." + coldStartKey + ", " + spans.SaidFields + ", " + errorFields + ", " +
-	semconv.Fields(semconv.Callee, semconv.URL, semconv.DBSystem, semconv.MessagingSystem, semconv.RPCSystem) + ")"
+	"span." + coldStartKey + ", " + spans.SaidFields + ", " + errorFields + ", " +
+	semconv.Fields(semconv.Callee, semconv.URL, semconv.RPCSystem) + ")"
 
 const (
 	coldStartKey = "faas.coldstart"
@@ -76,6 +77,9 @@ type span struct {
 	saysGivingUp bool
 	// decides is set if its failure is that of its request, whatever the spans above it say, as in GraphQL or an RPC within HTTP.
 	decides bool
+	// carries is set for the spans above the request of the trace, and endsRequest for the one that gives it its outcome.
+	// isMadeGood is set for a failure in spite of which that request has succeeded. See package request.
+	carries, endsRequest, isMadeGood bool
 	// errorText is the first that it has of errorFields, and instance its pod or host.
 	errorText, instance, node, version string
 	// name, peer and words are as in origin.Span.
@@ -158,7 +162,7 @@ func (s *span) isRequest() bool {
 // in spite of it.
 func (s *span) failsEntry() bool {
 	uncaught := false // an exception is on its way out of the service
-	for s.awaited && (!s.decides || !s.failed) {
+	for s.awaited && !s.failsRequest() {
 		uncaught = (uncaught || s.threw()) && !s.isOuter()
 		s = s.parent
 		isLast := s.isOuter() && !s.proxy && !s.isWithinLayer()
@@ -168,6 +172,9 @@ func (s *span) failsEntry() bool {
 	}
 	return s.wentWrong()
 }
+
+// failsRequest reports whether a span has failed its request, whatever the spans above it say.
+func (s *span) failsRequest() bool { return s.failed && (s.decides || s.endsRequest) && !s.isMadeGood }
 
 // holdsUpEntry reports whether the end of a span decides when its entry point ends: no call that runs beside it, or
 // beside one of its ancestors, ends later.
@@ -317,11 +324,10 @@ func (f *finder) readWhole(ctx context.Context, into *sample, listed *traceql.Se
 		return err
 	}
 	within.from = max(within.from, p.from-min(p.from, traceMargin))
-	query := allSpans + " | select(" + spans.OutcomeFields + ")"
+	query := allSpans
 	if f.request.Environment.Others != nil {
 		query += " | select(" + environmentField + ")"
 	}
-	query += " | select(" + classField + ")"
 	customers := f.request.Paging.Customers
 	if len(customers) > 0 {
 		query += " | select(" + semconv.Fields(customers) + ")"
@@ -379,6 +385,7 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 	for i := range all {
 		all[i].failIfDropped()
 	}
+	markRequest(all, spans.In(t))
 	for i := range all {
 		all[i].awaited = all[i].isAwaited()
 	}
@@ -392,6 +399,21 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 		sm.ofPlace[s.place] = append(sm.ofPlace[s.place], s)
 	}
 	sm.traces[t.ID] = all
+}
+
+// markRequest tells the spans of a trace their part in its request. list has the same spans.
+func markRequest(all []span, list []spans.Span) {
+	c, ok := request.InMatches(list, func(i int) derived.Outcome { return all[i].outcome })
+	if !ok {
+		return
+	}
+	all[c.Ended].endsRequest = true
+	for s := all[c.Span].parent; s != nil; s = s.parent {
+		s.carries = true
+	}
+	for i := range all {
+		all[i].isMadeGood = all[i].failed && c.MakesGood(list, &list[i])
+	}
 }
 
 // adoptOrphans joins the parts of a trace between which a proxy has sent no span, or the calls would seem unanswered.

@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/clewtrace/clew/frontend/analysis/origin"
+	"github.com/clewtrace/clew/frontend/analysis/request"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -23,7 +22,7 @@ const (
 	// spansOfTrace limits the spans of one trace among which an origin is looked for. Of a larger trace, they are the earliest
 	// that have failed.
 	spansOfTrace = 500
-	// maxText limits the characters of a status or a message.
+	// maxText limits the characters of a message.
 	maxText = 200
 )
 
@@ -38,9 +37,8 @@ func (r Rules) failures() string {
 	return fmt.Sprintf("nestedSetParent < 0 || %s || (%s)", spans.Failed(), cmp.Or(r.Overrules.To(derived.OutcomeFailed), "false"))
 }
 
-func (r Rules) query(condition string) string {
-	return fmt.Sprintf("{ %s } | select(%s, span:operation, %s, %s)", condition, origin.Fields, spans.OutcomeFields,
-		semconv.Fields(semconv.HTTPStatus, semconv.RPCStatus, semconv.Fact{semconv.ErrorType}))
+func query(condition string) string {
+	return fmt.Sprintf("{ %s } | select(%s, %s, %s)", condition, origin.Fields, request.Fields, semconv.Fields(semconv.Fact{semconv.ErrorType}))
 }
 
 func (r Rules) outcomeOf(s *spans.Span) derived.Outcome {
@@ -51,19 +49,24 @@ func serviceOf(s *spans.Span) string { return cmp.Or(s.Service, trace.UnknownSer
 
 // Outcome says how the request of a trace has ended.
 type Outcome struct {
-	// Failed is set if the root span has failed. A request can succeed although other spans have failed.
+	// Failed is set if the request has failed. It can succeed although other spans have failed.
 	Failed bool `json:"failed"`
-	// Outcome is that of the root span. It is omitted if the trace has none.
+	// Outcome is omitted if the trace has no root span.
 	Outcome derived.Outcome `json:"outcome,omitempty"`
-	// Status is the HTTP or RPC status of the root span, such as "503" or "gRPC 14".
+	// Status is the HTTP or RPC status of the request, such as "503" or "gRPC 14".
 	Status string `json:"status,omitempty"`
 	// Origin is omitted if no span has failed.
 	Origin *FailureOrigin `json:"origin,omitempty"`
 	// Failures counts the failed spans by service. It is nil if not all were read.
 	Failures map[string]int `json:"-"`
+	// Request is nil if that is the root span.
+	Request *request.Summary `json:"-"`
+
+	// ended is the ID of the span that has given the request its outcome.
+	ended trace.SpanID
 }
 
-// FailureOrigin is the span in which a failure began: that of the matching span, or else of the root span, or else the
+// FailureOrigin is the span in which a failure began: that of the matching span, or else of the request, or else the
 // first. After a timeout, it is the work that was late, which need not have failed itself.
 type FailureOrigin struct {
 	SpanID  string `json:"spanId"`
@@ -80,62 +83,79 @@ type FailureOrigin struct {
 // matching span, or "". With an error, it returns those that it has read.
 func Outcomes(ctx context.Context, r spans.Reader, rules Rules, matches map[trace.ID]string, within storage.TimeRange) (map[trace.ID]*Outcome, spans.Coverage, error) {
 	out := map[trace.ID]*Outcome{}
-	var unread []trace.ID // the traces whose other spans may show more about a failure
-	read := func(condition string, ids []trace.ID) (spans.Coverage, error) {
-		s := spans.Selection{Query: rules.query(condition), Within: within, Sample: spans.ByID(ids), SpansOfTrace: spansOfTrace, Page: page}
+	read := func(condition string, ids []trace.ID, visit func(*traceql.TraceMatch, []spans.Span)) (spans.Coverage, error) {
+		if len(ids) == 0 {
+			return spans.Coverage{}, nil
+		}
+		s := spans.Selection{Query: query(condition), Within: within, Sample: spans.ByID(ids), SpansOfTrace: spansOfTrace, Page: page}
 		return r.Each(ctx, &s, func(_ context.Context, found *traceql.SearchAnswer) error {
 			for i := range found.Traces {
-				t := &found.Traces[i]
-				out[t.ID] = rules.ofTrace(&t.Spansets[0], matches[t.ID])
-				if out[t.ID].Origin != nil && t.Spansets[0].Matched < t.Spans && t.Spans <= spansOfTrace {
-					unread = append(unread, t.ID)
-				}
+				visit(&found.Traces[i], spans.In(&found.Traces[i]))
 			}
 			return nil
 		})
 	}
-	covered, err := read(rules.failures(), slices.Collect(maps.Keys(matches)))
-	if err != nil || len(unread) == 0 {
-		return out, covered, err
+	addFailures := func(t *traceql.TraceMatch, list []spans.Span) {
+		rules.addFailures(out[t.ID], list, matches[t.ID])
+		if t.Spansets[0].Matched > len(list) {
+			out[t.ID].Failures = nil
+		}
 	}
-	_, err = read("true", unread)
+	// One search is enough for most traces. In crowded ones the calls have left no room for the failures, and in unread ones
+	// the other spans may show more about a failure.
+	var crowded, unread []trace.ID
+	covered, err := read(request.Condition+" || "+rules.failures(), slices.Collect(maps.Keys(matches)), func(t *traceql.TraceMatch, list []spans.Span) {
+		out[t.ID] = rules.ofRequest(list)
+		addFailures(t, list)
+		switch {
+		case t.Spansets[0].Matched > len(list):
+			crowded = append(crowded, t.ID)
+		case out[t.ID].Origin != nil && len(list) < t.Spans && t.Spans <= spansOfTrace:
+			unread = append(unread, t.ID)
+		}
+	})
+	if err == nil {
+		_, err = read(rules.failures(), crowded, addFailures)
+	}
+	if err == nil {
+		_, err = read("true", unread, addFailures)
+	}
 	return out, covered, err
 }
 
-// ofTrace takes the roots, the failed spans and any others of a trace, the earliest first.
-func (r Rules) ofTrace(set *traceql.Spanset, match string) *Outcome {
-	out := &Outcome{Failures: map[string]int{}}
-	read := make([]spans.Span, len(set.Spans))
-	list := make([]origin.Span, len(set.Spans))
+// ofRequest returns an outcome without the failures of its trace.
+func (r Rules) ofRequest(list []spans.Span) *Outcome {
+	c, ok := request.InMatches(list, func(i int) derived.Outcome { return r.outcomeOf(&list[i]) })
+	if !ok {
+		return &Outcome{}
+	}
+	return &Outcome{Failed: c.Outcome == derived.OutcomeFailed, Outcome: c.Outcome, Status: c.Status, Request: c.BelowRoot(), ended: list[c.Ended].ID}
+}
+
+// addFailures takes the roots, the failed spans and any others of a trace, the earliest first.
+func (r Rules) addFailures(out *Outcome, read []spans.Span, match string) {
+	out.Failures = map[string]int{}
+	list := make([]origin.Span, len(read))
 	from := origin.None
 	for i := range read {
-		read[i] = spans.Of(&set.Spans[i])
 		s := &read[i]
 		outcome := r.outcomeOf(s)
 		list[i] = origin.OfMatch(s, outcome)
-		if out.Outcome == "" && s.ParentLeft < 0 {
-			out.Outcome = outcome
-			out.Failed = outcome == derived.OutcomeFailed
-			out.Status = statusOf(s)
+		if outcome != derived.OutcomeFailed {
+			continue
 		}
-		if outcome == derived.OutcomeFailed {
-			out.Failures[serviceOf(s)]++
-			if s.ID.String() == match {
-				from = i
-			}
+		out.Failures[serviceOf(s)]++
+		if s.ID.String() == match || s.ID == out.ended && from == origin.None {
+			from = i
 		}
 	}
 	if len(out.Failures) > 0 {
 		origin.Link(list, read)
 		out.Origin = originOf(origin.New(list), read, from)
 	}
-	if set.Matched > len(read) {
-		out.Failures = nil
-	}
-	return out
 }
 
-// originOf returns the origin of a span's failure, or of the trace's if from is origin.None.
+// originOf returns the origin of a span's failure, or of the trace's first if from is origin.None.
 func originOf(causes *origin.Trace, read []spans.Span, from int) (last *FailureOrigin) {
 	if from == origin.None {
 		from = causes.First()
@@ -161,26 +181,6 @@ func originOf(causes *origin.Trace, read []spans.Span, from int) (last *FailureO
 		last = &FailureOrigin{s.ID.String(), serviceOf(s), s.Name, shortened(message), unexplained}
 	}
 	return last
-}
-
-func statusOf(s *spans.Span) string {
-	switch code := s.Code(); {
-	case code.IsGRPC():
-		return fmt.Sprintf("gRPC %d", code)
-	case code != 0:
-		return code.String()
-	}
-	// span:code leaves out the codes of success.
-	for _, name := range slices.Concat(semconv.RPCStatus, semconv.HTTPStatus) {
-		code := s.AsText(name)
-		if _, err := strconv.Atoi(code); err == nil && strings.Contains(name, "grpc") {
-			code = "gRPC " + code
-		}
-		if code != "" {
-			return shortened(code)
-		}
-	}
-	return ""
 }
 
 func shortened(text string) string { return fmt.Sprintf("%.*s", maxText, text) }

@@ -186,6 +186,15 @@ func (t *Trace) First() int {
 	return first
 }
 
+// OfRequest returns the origin of the failure of a span, or if that has not failed, the origin of First. Some span must
+// have failed.
+func (t *Trace) OfRequest(ended int) int {
+	if t.Spans[ended].Outcome != derived.OutcomeFailed {
+		ended = t.First()
+	}
+	return t.Origin(ended)
+}
+
 // Origins reports for each span whether it is the origin of a failed one.
 func (t *Trace) Origins() []bool {
 	isOrigin := make([]bool, len(t.Spans))

@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend/analysis/origin"
+	"github.com/clewtrace/clew/frontend/analysis/request"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -23,6 +24,8 @@ type Tree struct {
 	All []*Node // in depth-first order
 	// Roots has the true root before the spans whose parent is missing.
 	Roots []*Node
+	// Request says by which span the trace is known.
+	Request request.Choice
 	// Origin is where the failure of the request arises, or else the first failure. It is nil if no span has failed.
 	Origin *Node
 }
@@ -77,8 +80,8 @@ func (n *Node) Duration() time.Duration {
 // IsOrphan reports whether the span names a parent that the trace lacks.
 func (n *Node) IsOrphan() bool { return n.Above == nil && !n.Parent.IsZero() }
 
-// New returns the tree of a trace, with corrected clocks.
-func New(t *trace.Trace, endingOf origin.Ending) *Tree {
+// New returns the tree of a trace that has a span, with corrected clocks.
+func New(t *trace.Trace, rules *derived.Rules, endingOf origin.Ending) *Tree {
 	links := spans.TreeOf(t)
 	order, sizes := links.Preorder()
 	nodes := make([]Node, len(t.Spans))
@@ -107,7 +110,8 @@ func New(t *trace.Trace, endingOf origin.Ending) *Tree {
 	}
 	spans.Attach(links, func(i int) *Node { return &nodes[i] }, func(n, parent *Node, children []*Node) { n.Above, n.Children = parent, children })
 	alignClocks(t, all)
-	tree := &Tree{All: all, Roots: append(roots, orphans...), Origin: markOrigins(t, links, nodes)}
+	tree := &Tree{All: all, Roots: append(roots, orphans...), Request: request.InTrace(t, links, rules, endingOf)}
+	tree.Origin = markOrigins(t, links, nodes, tree.Request.Ended)
 	for _, n := range slices.Backward(all) {
 		n.addChildren()
 	}
@@ -115,7 +119,7 @@ func New(t *trace.Trace, endingOf origin.Ending) *Tree {
 }
 
 // markOrigins sets IsOrigin, and returns Tree.Origin. nodes are in the order of t.Spans.
-func markOrigins(t *trace.Trace, links *spans.Tree, nodes []Node) *Node {
+func markOrigins(t *trace.Trace, links *spans.Tree, nodes []Node, ended int) *Node {
 	if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Failed }) {
 		return nil
 	}
@@ -123,7 +127,7 @@ func markOrigins(t *trace.Trace, links *spans.Tree, nodes []Node) *Node {
 	for i, is := range causes.Origins() {
 		nodes[i].IsOrigin = is
 	}
-	return &nodes[causes.Origin(causes.First())]
+	return &nodes[causes.OfRequest(ended)]
 }
 
 // addChildren completes a node whose children are complete.

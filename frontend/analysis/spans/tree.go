@@ -11,6 +11,9 @@ import (
 // None stands for no span in a Tree.
 const None = -1
 
+// TreeBytesPerSpan is about the most memory that TreeOf takes for a span.
+const TreeBytesPerSpan = 100
+
 // Tree arranges a list of spans of one trace, which it names by their indexes. Each of its Link methods replaces the tree,
 // and they differ only in what the list says about parents. All follow these rules:
 //

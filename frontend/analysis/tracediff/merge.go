@@ -8,9 +8,10 @@ import (
 
 // merged is two trees merged by call path. In each pair, index 0 is trace A and index 1 is trace B.
 type merged struct {
-	trees [2]*Tree
-	paths []path // a parent comes before its children
-	roots [2]int // the paths of the trees' roots
+	trees    [2]*Tree
+	paths    []path // a parent comes before its children
+	roots    [2]int // the paths of the trees' roots
+	requests [2]int // and of their requests
 }
 
 type path struct {
@@ -66,6 +67,9 @@ func merge(a, b *Tree) *merged {
 			p.calls[side].add(tr, i, parent.span, critical[i])
 			if i == tr.root {
 				m.roots[side] = int(at)
+			}
+			if i == tr.request {
+				m.requests[side] = int(at)
 			}
 			above = append(above, ancestor{i, at})
 		}

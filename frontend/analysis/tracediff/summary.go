@@ -22,7 +22,7 @@ var sideNames = [2]string{"A", "B"}
 type explanation struct {
 	// failing is the path on which trace failingSide fails and the other trace does not.
 	failing, failingSide int
-	// fatal is set if that error reached the root.
+	// fatal is set if that error reached the request.
 	fatal bool
 	// longer is the side that took longer, and causes are the paths where most of the extra time went.
 	// causes is empty if both sides took about equally long.
@@ -52,12 +52,12 @@ const similarRatio = 1.15
 
 func (m *merged) explain() *explanation {
 	e := &explanation{failing: -1, ownTimeOutlier: -1, queue: -1}
-	// Prefer an error that reached the root to one that a caller recovered from.
+	// Prefer an error that reached the request to one that a caller recovered from.
 	reaches := make([][2]bool, len(m.paths))
 	for i := range m.paths {
 		p := &m.paths[i]
 		for side, c := range p.calls {
-			reaches[i][side] = c.errors > 0 && (p.parent < 0 || reaches[p.parent][side])
+			reaches[i][side] = c.errors > 0 && (p.parent < 0 || i == m.requests[side] || reaches[p.parent][side])
 			if c.origins > 0 && p.calls[1-side].errors == 0 && (e.failing < 0 || reaches[i][side] && !e.fatal) {
 				e.failing, e.failingSide, e.fatal = i, side, reaches[i][side]
 			}
@@ -99,6 +99,15 @@ func (m *merged) explain() *explanation {
 	return e
 }
 
+// firstOperations returns the paths of the requests if both trees name one and these differ, and otherwise those of the roots.
+func (m *merged) firstOperations() [2]int {
+	a, b := m.trees[0], m.trees[1]
+	if a.chosen.IsUnnamed || b.chosen.IsUnnamed || a.operation(a.request) == b.operation(b.request) {
+		return m.roots
+	}
+	return m.requests
+}
+
 // summary names no attribute: two traces differ in many, and only more traces can tell which one matters.
 func (m *merged) summary(e *explanation) string {
 	var said []string
@@ -109,15 +118,16 @@ func (m *merged) summary(e *explanation) string {
 			say("%s %s waited in a queue for %s in A, and for %s in B.", lead, m.words(e.queue), figure.Duration(c[0].queued), figure.Duration(c[1].queued))
 		}
 	}
+	first := m.firstOperations()
 	// If there is a slowdown to explain, an error that a caller recovered from is mentioned last.
-	failsLast := e.failing >= 0 && !e.fatal && len(e.causes) > 0 && m.roots[0] == m.roots[1]
+	failsLast := e.failing >= 0 && !e.fatal && len(e.causes) > 0 && first[0] == first[1]
 	if e.failing >= 0 && !failsLast {
 		say("Only %s fails in %s%s.", sideNames[e.failingSide], m.words(e.failing), m.reason(e.failing, e.failingSide))
 	}
 	long, short := m.duration(e.longer), m.duration(1-e.longer)
 	switch {
-	case m.roots[0] != m.roots[1]:
-		say("The traces begin with different operations: A with %s (%s), B with %s (%s).", m.words(m.roots[0]), figure.Duration(m.duration(0)), m.words(m.roots[1]), figure.Duration(m.duration(1)))
+	case first[0] != first[1]:
+		say("The traces begin with different operations: A with %s (%s), B with %s (%s).", m.words(first[0]), figure.Duration(m.duration(0)), m.words(first[1]), figure.Duration(m.duration(1)))
 		return strings.Join(said, " ")
 	case len(e.causes) == 0:
 		subject := "Both"

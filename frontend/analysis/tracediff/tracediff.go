@@ -28,7 +28,8 @@ type Diff struct {
 // Side describes the compared part of a trace: the whole trace, or the subtree of one span.
 type Side struct {
 	Trace string `json:"trace"`
-	// Span, Service, Name, Start and Duration describe the root of the compared part.
+	// Span, Service, Name, Start and Duration describe the root of the compared part. If the root of a whole trace only
+	// carries its request, Service and Name are those of the request.
 	Span     string  `json:"span"`
 	Service  string  `json:"service"`
 	Name     string  `json:"name"`

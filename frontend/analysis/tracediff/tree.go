@@ -7,6 +7,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend/analysis/origin"
+	"github.com/clewtrace/clew/frontend/analysis/request"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
@@ -27,6 +28,9 @@ type Tree struct {
 	size       []int32 // size of the subtree at each position
 	waits      []int64 // how long the span at each position waited in a queue; see waitOf
 	root       int     // the root whose duration counts; a trace with missing parents has several roots
+	// request is the span by which a whole trace is known, and chosen says more of it. In a subtree it is the root.
+	request int
+	chosen  request.Choice
 }
 
 // NewTree returns the tree of a whole trace, which must have a span.
@@ -40,21 +44,19 @@ func NewTree(t *trace.Trace, rules *derived.Rules, overrules traffic.Overrules) 
 		own := endings.Of(i, s)
 		tr.endings[i] = own.WithOutcome(overrules.Of(t.Service(&t.Spans[i]), tr.operations[i], own.Outcome(), own.Code()))
 	}
-	if slices.ContainsFunc(tr.endings, func(f derived.Facts) bool { return f.Has(derived.Failed) }) {
-		tr.origins = failuresOf(origin.OfTree(t, links, func(i int, _ ptrace.Span) (derived.Outcome, derived.Code) {
-			return tr.endings[i].Outcome(), tr.endings[i].Code()
-		}))
+	endingOf := func(i int, _ ptrace.Span) (derived.Outcome, derived.Code) {
+		return tr.endings[i].Outcome(), tr.endings[i].Code()
 	}
+	if slices.ContainsFunc(tr.endings, func(f derived.Facts) bool { return f.Has(derived.Failed) }) {
+		tr.origins = failuresOf(origin.OfTree(t, links, endingOf))
+	}
+	tr.chosen = request.InTrace(t, links, rules, endingOf)
+	tr.root = slices.Index(order, int32(tr.chosen.Root))
+	tr.request = slices.Index(order, int32(tr.chosen.Span))
 	tr.waits = make([]int64, len(order))
 	for i := range order {
 		for c := range tr.children(i) {
 			tr.waits[c] = tr.waitOf(i, c)
-		}
-	}
-	for i := 0; i < len(order); i += int(size[i]) {
-		if tr.span(i).Parent.IsZero() {
-			tr.root = i
-			break
 		}
 	}
 	return tr
@@ -102,6 +104,7 @@ func (tr *Tree) from(i int) *Tree {
 	end := i + int(tr.size[i])
 	below := *tr
 	below.order, below.size, below.waits, below.root = tr.order[i:end], tr.size[i:end], tr.waits[i:end], 0
+	below.request, below.chosen = 0, request.Choice{}
 	return &below
 }
 
@@ -116,6 +119,16 @@ func (tr *Tree) Below(id trace.SpanID) *Tree {
 func (tr *Tree) Like(other *Tree) *Tree {
 	want := other.operation(other.root)
 	return tr.longest(func(i int) bool { return tr.service(i) == want.service && tr.operation(i) == want })
+}
+
+// Pair returns the parts to compare, of a and of the whole trace b that has a's typical call. These are both as they are if
+// the same proxies carry both requests, and otherwise the subtrees of the calls. The second is nil if b lacks the call.
+func (t *Typical) Pair(a, b *Tree) (_, _ *Tree) {
+	isRequest := b.span(b.request).ID == t.Span
+	if a.request != a.root && isRequest && a.operation(a.root) == b.operation(b.root) {
+		return a, b
+	}
+	return a.from(a.request), b.Below(t.Span)
 }
 
 func (tr *Tree) longest(fits func(int) bool) *Tree {
@@ -138,6 +151,9 @@ func (tr *Tree) side() Side {
 	s := Side{
 		Trace: tr.t.ID.String(), Span: root.ID.String(), Service: cut(tr.service(tr.root)), Name: cut(root.Name()),
 		Start: int64(root.Start / 1e6), Duration: float64(tr.duration(tr.root)) / 1e9, Whole: tr.whole(), Spans: len(tr.order),
+	}
+	if tr.request != tr.root {
+		s.Service, s.Name = cut(tr.chosen.Service), cut(tr.chosen.Operation)
 	}
 	extent := 0.0
 	for i := range tr.order {

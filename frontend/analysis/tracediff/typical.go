@@ -80,17 +80,33 @@ func countOf(buckets []bucket) (n float64) {
 	return n
 }
 
-// probeCondition returns the condition that a span is a probe just if the root is one. Probes and requests can share an
+// probeCondition returns the condition that a span is a probe just if the request is one. Probes and requests can share an
 // operation, such as GET.
 func (tr *Tree) probeCondition(resource pcommon.Resource) string {
-	root := tr.span(tr.root)
-	scope := trace.DecodeScope(tr.t, int(root.Scope)).Scope()
-	s, err := spans.Decode(tr.t, int(tr.order[tr.root]))
-	if err == nil && derived.ClassOf(derived.SpanFacts(s, scope, resource), root.Kind, !root.Parent.IsZero()) == derived.ClassProbe {
+	call := tr.span(tr.request)
+	scope := trace.DecodeScope(tr.t, int(call.Scope)).Scope()
+	s, err := spans.Decode(tr.t, int(tr.order[tr.request]))
+	if err == nil && derived.ClassOf(derived.SpanFacts(s, scope, resource), call.Kind, !call.Parent.IsZero()) == derived.ClassProbe {
 		return traffic.OfClasses(derived.ClassProbe)
 	}
 	return traffic.ExceptProbes
 }
+
+// pathCondition returns the condition that a span has the path of a request that names no endpoint, or "".
+func (tr *Tree) pathCondition() string {
+	s, err := spans.Decode(tr.t, int(tr.order[tr.request]))
+	if err != nil || !tr.chosen.IsUnnamed {
+		return ""
+	}
+	for _, key := range semconv.Target {
+		if v, ok := s.Attributes().Get(key); ok && v.Str() != "" {
+			return "span." + semconv.Quoted(key) + " = " + text(v.Str())
+		}
+	}
+	return ""
+}
+
+func text(s string) string { return traceql.Value{Type: traceql.String, S: s}.String() }
 
 // successCondition also admits the spans without a code, because some operations never have one.
 func (f *Finder) successCondition(service string, w *window) (string, error) {
@@ -100,35 +116,45 @@ func (f *Finder) successCondition(service string, w *window) (string, error) {
 	return overrules.Correct(own, derived.OutcomeOK), err
 }
 
-// FindTypical returns a successful call of about median duration that has the same operation as a's root
-// and is in another trace. It returns nil if there is none.
+// FindTypical returns a successful call of about median duration that has the same operation as a's request
+// and is in another trace. It returns nil if there is none. If the request names no endpoint, as that of a proxy
+// whose application is down, it prefers a call with the same path.
 //
 // It searches the hour before a, because a's problem may also affect the calls around a. It widens the
 // search only if that hour has few calls. If ago is positive, it searches only the hour that ended that
 // long before a.
 func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*Typical, error) {
-	root := a.span(a.root)
-	text := func(s string) string { return traceql.Value{Type: traceql.String, S: s}.String() }
-	conditions := "resource.service.name = " + text(a.service(a.root)) + " && span:operation = " + text(a.operation(a.root).name)
-	resource := trace.DecodeResource(a.t, int(a.t.Scopes[root.Scope].Resource)).Resource()
+	if path := a.pathCondition(); path != "" {
+		if found, err := f.find(ctx, a, ago, path); found != nil || err != nil {
+			return found, err
+		}
+	}
+	return f.find(ctx, a, ago, "")
+}
+
+// find is FindTypical among the calls that meet a condition, which may be empty.
+func (f *Finder) find(ctx context.Context, a *Tree, ago time.Duration, among string) (*Typical, error) {
+	call := a.span(a.request)
+	conditions := "resource.service.name = " + text(a.service(a.request)) + " && span:operation = " + text(a.operation(a.request).name)
+	resource := trace.DecodeResource(a.t, int(a.t.Scopes[call.Scope].Resource)).Resource()
 	if namespace, ok := resource.Attributes().Get(semconv.ServiceNamespace); ok && namespace.Str() != "" {
 		conditions += " && " + traffic.InNamespace(namespace.Str())
 	}
-	if root.Kind >= 0 && root.Kind <= trace.KindConsumer {
-		conditions += " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(root.Kind)}.String()
+	if call.Kind >= 0 && call.Kind <= trace.KindConsumer {
+		conditions += " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(call.Kind)}.String()
 	}
 	probes := ""
-	if root.Kind == int32(ptrace.SpanKindServer) {
+	if call.Kind == int32(ptrace.SpanKindServer) {
 		probes = a.probeCondition(resource)
 	}
 
 	var best window
-	for _, w := range f.windows(root.Start, ago) {
-		succeeded, err := f.successCondition(a.service(a.root), &w)
+	for _, w := range f.windows(call.Start, ago) {
+		succeeded, err := f.successCondition(a.service(a.request), &w)
 		if err != nil {
 			return nil, err
 		}
-		w.conditions = traffic.And(conditions, succeeded, probes)
+		w.conditions = traffic.And(conditions, succeeded, probes, among)
 		if w.buckets, err = f.histogram(ctx, w.conditions, &w, ""); err != nil {
 			return nil, err
 		}

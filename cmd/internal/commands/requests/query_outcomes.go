@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/listing"
+	"github.com/clewtrace/clew/frontend/analysis/request"
 )
 
 // outcomesAtOnce keeps the address of their request below the 8 KiB that proxies commonly allow.
 const outcomesAtOnce = 100
 
-// addOutcomes counts the failed spans of the traces, and says how those with errors have ended. Tempo's API knows only the
-// status of spans, so this takes more requests. The list is complete without them.
+// addOutcomes counts the failed spans of the traces, names their requests, and says how those with errors have ended.
+// Tempo's API knows only roots and the status of spans, so this takes more calls. The list is complete without them.
 func (o *queryFlags) addOutcomes(ctx context.Context, a *queryAnswer) {
 	for some := range slices.Chunk(a.Traces, outcomesAtOnce) {
 		if o.readOutcomes(ctx, a, some) != nil {
@@ -42,13 +43,18 @@ func (o *queryFlags) readOutcomes(ctx context.Context, a *queryAnswer, traces []
 		Traces []struct {
 			TraceID string
 			Errors  int
+			Request *request.Summary
 			Outcome *listing.Outcome
 		}
 	}
 	err := o.api.call(ctx, http.MethodGet, "/api/clew/search?"+v.Encode(), nil, &got)
 	for _, t := range got.Traces {
 		found := byID[t.TraceID]
-		if found != nil && t.Outcome != nil && found.Errors+t.Errors > 0 {
+		if found == nil {
+			continue
+		}
+		found.Request = t.Request
+		if t.Outcome != nil && found.Errors+t.Errors > 0 {
 			found.Errors = t.Errors
 			found.Outcome = t.Outcome
 		}

@@ -75,7 +75,7 @@ func (o *queryFlags) moreResults(a *queryAnswer) string {
 }
 
 func traceTable(traces []foundTrace, columns int) *status.Table {
-	t := &status.Table{Columns: []string{"TRACE", "START", "DURATION", "ROOT"}}
+	t := &status.Table{Columns: []string{"TRACE", "START", "DURATION", "REQUEST"}}
 	layout := time.DateTime
 	hasOutcomes := slices.ContainsFunc(traces, func(found foundTrace) bool { return found.Outcome != nil })
 	if columns >= roomy+outcomeRoom || columns >= roomy && !hasOutcomes {
@@ -96,7 +96,7 @@ func traceTable(traces []foundTrace, columns int) *status.Table {
 			match += fmt.Sprintf(" (+%d)", found.Matched-1)
 		}
 		row := []status.Cell{
-			status.Code(found.TraceID), status.Code(found.Start.Format(layout)), duration, status.Text(found.RootService + " " + found.RootName),
+			status.Code(found.TraceID), status.Code(found.Start.Format(layout)), duration, status.Text(found.title()),
 			status.Count(found.Spans), status.Count(found.Errors), status.Text(match),
 		}
 		t.Rows = append(t.Rows, row[:len(t.Columns)])

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/listing"
+	"github.com/clewtrace/clew/frontend/analysis/request"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -32,13 +33,23 @@ type foundTrace struct {
 	DurationNanos uint64 `json:"durationNanos,omitempty"`
 	RootService   string `json:"rootService"`
 	RootName      string `json:"rootName"`
-	Spans         int    `json:"spans"`
+	// Request is the span by which the trace is known, if that is not the root.
+	Request *request.Summary `json:"request,omitempty"`
+	Spans   int              `json:"spans"`
 	// Errors counts the failed spans. Outcome is only set if there are any, or spans with the status error.
 	Errors  int              `json:"errors"`
 	Outcome *listing.Outcome `json:"outcome,omitempty"`
 	// Matched counts the matching spans. Matches has the first of them.
 	Matched int         `json:"matched"`
 	Matches []foundSpan `json:"matches"`
+}
+
+// title returns the service and the operation by which the trace is known.
+func (t *foundTrace) title() string {
+	if t.Request != nil {
+		return t.Request.Service + " " + t.Request.Operation
+	}
+	return t.RootService + " " + t.RootName
 }
 
 type foundSpan struct {

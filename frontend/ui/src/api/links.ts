@@ -4,6 +4,7 @@ import type { OTLPKeyValue } from '../model/otlp';
 import { rangeParams } from '../model/time-range';
 import { quote, spanset } from '../model/traceql';
 import { getJSON, type Answer } from './http';
+import { getRequests } from './requests';
 
 /** The tenant's links to other tools. */
 export const getLinkPatterns = (signal: AbortSignal): Promise<Answer<LinkPatterns>> => getJSON('api/clew/links', {}, signal);
@@ -62,5 +63,7 @@ async function search(q: string, range: Range, signal: AbortSignal): Promise<Ans
       targets: links.flatMap((a) => a.value?.arrayValue?.values ?? [a.value]).map((v) => v?.stringValue ?? ''),
     };
   });
-  return { value: traces, incomplete };
+  const requests = await getRequests(traces.map((t) => t.id), range, signal);
+  const named = traces.map((t) => ({ ...t, service: requests.get(t.id)?.service ?? t.service, name: requests.get(t.id)?.operation ?? t.name }));
+  return { value: named, incomplete };
 }

@@ -1,5 +1,6 @@
 // TraceQL searches through the Tempo API.
 import { getJSON, type Answer } from './http';
+import { getRequests } from './requests';
 import { labelText } from './span-metrics';
 import { tenantHeaders } from '../state/login';
 import { apiURL } from '../state/router';
@@ -22,7 +23,7 @@ export interface Match {
   duration: number;
   failed: boolean;
   message: string;
-  /** The root span's service and name. Empty if the root span is missing. */
+  /** The service and the name by which the trace is known. Empty if the root span is missing. */
   root: string;
   /** The number of matching spans in the trace. `spans` is the total. */
   matched: number;
@@ -52,6 +53,17 @@ export async function withFailures(found: Answer<Match[]>, spans: string, tail: 
   const failed = await getMatches(among, tail, { from: Math.min(...starts), to: Math.max(...starts) + 1 }, starts.length, signal);
   const value = found.value.map((m) => ({ ...m, failed: failed.value.some((f) => f.traceId === m.traceId && f.spanId === m.spanId) }));
   return { value, incomplete: found.incomplete ?? failed.incomplete };
+}
+
+/** Names the traces of some matches by their requests, instead of their roots. */
+export async function withRequests(found: Answer<Match[]>, signal: AbortSignal): Promise<Answer<Match[]>> {
+  const starts = found.value.map((m) => m.start);
+  const requests = await getRequests(found.value.map((m) => m.traceId), { from: Math.min(...starts), to: Math.max(...starts) }, signal);
+  const value = found.value.map((m) => {
+    const request = requests.get(m.traceId);
+    return request ? { ...m, root: `${request.service} ${request.operation}` } : m;
+  });
+  return { ...found, value };
 }
 
 function match(t: Wire): Match[] {

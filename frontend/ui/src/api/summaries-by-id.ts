@@ -75,15 +75,17 @@ function summarize(t: LegacyTrace, said?: api.OutcomesResponse): TraceSummary {
       errors++;
     }
   }
+  const ending = said?.request ?? (root && { outcome: outcomeOf(root), status: statusOf(root) });
   return {
     traceId: id,
     rootService: root ? serviceOf(t, root) : '',
     rootOperation: root?.operationName ?? '',
+    request: said?.request,
     start: BigInt(Number.isFinite(start) ? start : 0) * 1000n,
     duration: Math.max(0, end - start) * 1000,
     spans: t.spans.length,
     errors, orphans,
-    outcome: root ? { failed: outcomeOf(root) === 'failed', outcome: outcomeOf(root), status: statusOf(root) } : undefined,
+    outcome: ending ? { failed: ending.outcome === 'failed', outcome: ending.outcome, status: ending.status } : undefined,
     services: [...services.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),
   };
 }

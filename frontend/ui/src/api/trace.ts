@@ -1,5 +1,5 @@
 import { getJSON, getText, parseJSON, type Answer } from './http';
-import { ending, spansOf, type OTLPTraces } from '../model/otlp';
+import { ending, request, spansOf, type OTLPTraces } from '../model/otlp';
 import type * as api from '../model/schema';
 
 export interface TraceAnswer {
@@ -38,6 +38,8 @@ function addOutcomes(traces: OTLPTraces, said: api.OutcomesResponse): void {
   const byID = new Map(said.spans.map((s) => [s.spanId, s]));
   const spans = spansOf(traces);
   for (const s of spans) s[ending] = byID.get(s.spanId) ?? (s.status?.code === 2 ? undefined : succeeded);
+  const requested = spans.find((s) => s.spanId === said.request?.spanId);
+  if (requested) requested[request] = said.request;
   const origin = spans.find((s) => s.spanId === said.origin && (s.kind ?? 0) === (said.originKind ?? 0));
   if (origin?.[ending]) origin[ending] = { ...origin[ending], isOrigin: true };
 }

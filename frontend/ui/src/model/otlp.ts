@@ -34,7 +34,11 @@ export interface OTLPLink {
 /** The key under which a span has how it has ended. JSON cannot have it. */
 export const ending = Symbol('ending');
 
+/** The key under which a span has the request of its trace, if the root only carries that. */
+export const request = Symbol('request');
+
 export interface OTLPSpan {
+  [request]?: { service: string; operation: string; outcome: string; status?: string };
   [ending]?: { outcome: string; code?: string; words?: string; cause?: string; isOrigin?: boolean };
   traceId: string;
   spanId: string;

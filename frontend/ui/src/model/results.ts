@@ -37,6 +37,9 @@ export function ahead(list: TraceSummary[], now: number): { traces: number; most
   };
 }
 
+/** Returns the service and the operation by which a trace is known. Both are empty if the root span is missing. */
+export const headingOf = (s: TraceSummary): { service: string; operation: string } => s.request ?? { service: s.rootService, operation: s.rootOperation };
+
 /** Returns the services in display order: the root service first, then by span count. */
 export function servicesOf(s: TraceSummary): TraceSummary['services'] {
   return [...s.services].sort((a, b) =>
@@ -44,10 +47,14 @@ export function servicesOf(s: TraceSummary): TraceSummary['services'] {
 }
 
 /** Returns a title such as "checkout: POST /order", or a placeholder if the root span is missing. */
-export const titleOf = (s: TraceSummary): string => (s.rootService ? `${isolated(s.rootService)}: ${isolated(s.rootOperation || 'no name')}` : 'No root span');
+export function titleOf(s: TraceSummary): string {
+  const { service, operation } = headingOf(s);
+  return service ? `${isolated(service)}: ${isolated(operation || 'no name')}` : 'No root span';
+}
 
-/** Returns the span that matched the search, unless it is the root span. */
+/** Returns the span that matched the search, unless the trace is known by it. */
 export function matchToShow(s: TraceSummary): Match | undefined {
   const m = s.match;
+  if (s.request) return m?.spanId === s.request.spanId ? undefined : m;
   return m && (m.start !== s.start || m.service !== s.rootService || m.name !== s.rootOperation) ? m : undefined;
 }

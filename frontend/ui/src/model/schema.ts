@@ -2719,6 +2719,8 @@ export interface components {
             orphans: number;
             /** @description `outcome` needs the parameter outcomes. */
             outcome?: components["schemas"]["ListingOutcome"];
+            /** @description `request` is the span by which the trace is known, if that is not the root. It needs the parameter outcomes. */
+            request?: components["schemas"]["RequestSummary"];
             rootOperation?: string;
             rootService?: string;
             services: components["schemas"]["ListedService"][];
@@ -2728,7 +2730,7 @@ export interface components {
             start: number;
             traceId: string;
         };
-        /** @description `ListingFailureOrigin` is the span in which a failure began: that of the matching span, or else of the root span, or else the first. After a timeout, it is the work that was late, which need not have failed itself. */
+        /** @description `ListingFailureOrigin` is the span in which a failure began: that of the matching span, or else of the request, or else the first. After a timeout, it is the work that was late, which need not have failed itself. */
         ListingFailureOrigin: {
             /** @description `message` is the beginning of its error message, or else of that of its nearest caller that has one. */
             message?: string;
@@ -2738,13 +2740,13 @@ export interface components {
         };
         /** @description `ListingOutcome` says how the request of a trace has ended. */
         ListingOutcome: {
-            /** @description `failed` is set if the root span has failed. A request can succeed although other spans have failed. */
+            /** @description `failed` is set if the request has failed. It can succeed although other spans have failed. */
             failed: boolean;
             /** @description `origin` is omitted if no span has failed. */
             origin?: components["schemas"]["ListingFailureOrigin"];
-            /** @description `outcome` is that of the root span. It is omitted if the trace has none. */
+            /** @description `outcome` is omitted if the trace has no root span. */
             outcome?: components["schemas"]["DerivedOutcome"];
-            /** @description `status` is the HTTP or RPC status of the root span, such as "503" or "gRPC 14". */
+            /** @description `status` is the HTTP or RPC status of the request, such as "503" or "gRPC 14". */
             status?: string;
         };
         LlmExistsResponse: {
@@ -3147,6 +3149,8 @@ export interface components {
              * @description `originKind` is the kind of that span in OTLP. A client's and a server's span from Zipkin can have one ID.
              */
             originKind?: number;
+            /** @description `request` is the span by which the trace is known, if that is not the root. */
+            request?: components["schemas"]["RequestSummary"];
             /** @description `spans` leaves out those that are ok, unless their status is error. */
             spans: components["schemas"]["EndedSpan"][];
         };
@@ -3233,6 +3237,16 @@ export interface components {
          * @enum {string}
          */
         ReleasecheckVerdict: "fail" | "pass" | "unknown";
+        /** @description `RequestSummary` describes the span by which a trace is known: the first route or operation below the proxies and the HTTP span that carry it. */
+        RequestSummary: {
+            operation: string;
+            /** @description `outcome` is that of the span, unless one that carries it has ended worse, as a proxy that has given up waiting. */
+            outcome: components["schemas"]["DerivedOutcome"];
+            service: string;
+            spanId: string;
+            /** @description `status` is the HTTP or RPC status behind the outcome, such as "503" or "gRPC 14". */
+            status?: string;
+        };
         /**
          * @description `RetentionKind` says why stored data is kept.
          * @enum {string}
@@ -4336,7 +4350,7 @@ export interface components {
         TracediffSide: {
             /**
              * Format: double
-             * @description `span`, `service`, `name`, `start` and `duration` describe the root of the compared part.
+             * @description `span`, `service`, `name`, `start` and `duration` describe the root of the compared part. If the root of a whole trace only carries its request, `service` and `name` are those of the request.
              */
             duration: number;
             /** Format: int64 */
@@ -4346,11 +4360,11 @@ export interface components {
              * @description `extent` is the time until the last span ends. It is set only if work goes on well after the root.
              */
             extent?: number;
-            /** @description `span`, `service`, `name`, `start` and `duration` describe the root of the compared part. */
+            /** @description `span`, `service`, `name`, `start` and `duration` describe the root of the compared part. If the root of a whole trace only carries its request, `service` and `name` are those of the request. */
             name: string;
-            /** @description `span`, `service`, `name`, `start` and `duration` describe the root of the compared part. */
+            /** @description `span`, `service`, `name`, `start` and `duration` describe the root of the compared part. If the root of a whole trace only carries its request, `service` and `name` are those of the request. */
             service: string;
-            /** @description `span`, `service`, `name`, `start` and `duration` describe the root of the compared part. */
+            /** @description `span`, `service`, `name`, `start` and `duration` describe the root of the compared part. If the root of a whole trace only carries its request, `service` and `name` are those of the request. */
             span: string;
             /** Format: int64 */
             spans: number;
@@ -4787,6 +4801,7 @@ export type ReleasecheckAnswer = components['schemas']['ReleasecheckAnswer'];
 export type ReleasecheckReason = components['schemas']['ReleasecheckReason'];
 export type ReleasecheckSide = components['schemas']['ReleasecheckSide'];
 export type ReleasecheckVerdict = components['schemas']['ReleasecheckVerdict'];
+export type RequestSummary = components['schemas']['RequestSummary'];
 export type RetentionKind = components['schemas']['RetentionKind'];
 export type ReviewRequest = components['schemas']['ReviewRequest'];
 export type RulerAlert = components['schemas']['RulerAlert'];
@@ -5790,7 +5805,7 @@ export interface operations {
                 limit?: number;
                 /** @description Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans. */
                 sort?: "newest" | "slowest" | "slowest-span";
-                /** @description Adds whether each request has failed, and where. That takes up to two more searches. */
+                /** @description Adds the request of each trace, whether it has failed, and where. That takes one more search, and up to four if spans have failed. */
                 outcomes?: boolean;
                 /** @description The start of the time range, by default an hour before `end`. */
                 start?: components["schemas"]["Time"];
@@ -6962,7 +6977,7 @@ export interface operations {
                 limit?: number;
                 /** @description Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans. */
                 sort?: "newest" | "slowest" | "slowest-span";
-                /** @description Adds whether each request has failed, and where. That takes up to two more searches. */
+                /** @description Adds the request of each trace, whether it has failed, and where. That takes one more search, and up to four if spans have failed. */
                 outcomes?: boolean;
                 /** @description An operation, or an exact span name. */
                 operation?: string;
@@ -7123,7 +7138,7 @@ export interface operations {
                 limit?: number;
                 /** @description Which of all matching traces to return. `slowest` compares whole traces, and `slowest-span` their longest matching spans. */
                 sort?: "newest" | "slowest" | "slowest-span";
-                /** @description Adds whether each request has failed, and where. That takes up to two more searches. */
+                /** @description Adds the request of each trace, whether it has failed, and where. That takes one more search, and up to four if spans have failed. */
                 outcomes?: boolean;
                 /** @description Selects the errors of one `service.version`, or of the sidecars that have it as their revision. */
                 version?: string;

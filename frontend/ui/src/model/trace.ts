@@ -1,4 +1,4 @@
-import { ending, type OTLPKeyValue, type OTLPScopeSpans, type OTLPSpan, type OTLPTraces } from './otlp';
+import { ending, request, type OTLPKeyValue, type OTLPScopeSpans, type OTLPSpan, type OTLPTraces } from './otlp';
 import { order, type Problem } from './tree';
 import { textOf } from './values';
 
@@ -210,6 +210,13 @@ function inherit(tree: { parent: Int32Array; preorder: Int32Array }, times: Time
 /** Returns the span that represents the trace: the first true root, or else the first orphan. */
 export const mainRoot = (t: Trace): number =>
   t.roots.find((r) => !t.problems.get(r)?.some((p) => p.kind === 'missing-parent')) ?? 0;
+
+/** Returns the request of a trace whose root only carries it, as a proxy does. Only the server has the rule for that. */
+export const requestBelowRoot = (t: Trace): OTLPSpan[typeof request] => t.spans.find((s) => s[request])?.[request];
+
+/** Returns the service and the operation by which a trace is known. */
+export const headingOf = (t: Trace): { service: string; operation: string } =>
+  requestBelowRoot(t) ?? { service: serviceOf(t, mainRoot(t)), operation: nameOf(t, mainRoot(t)) };
 
 export const durationOf = (t: Trace, i: number): number => t.end[i] - t.begin[i];
 

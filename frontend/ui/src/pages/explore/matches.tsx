@@ -4,7 +4,7 @@ import { BreakdownLink } from './breakdown-link';
 import { Panel } from './panel';
 import type { Scene } from './scene';
 import { useLatest, type Latest } from './use-latest';
-import { getMatches, withFailures, type Match } from '../../api/span-matches';
+import { getMatches, withFailures, withRequests, type Match } from '../../api/span-matches';
 import { href, setQuery } from '../../state/router';
 import { serviceColor } from '../../components/service-colors';
 import { Answered } from '../../components/answered';
@@ -23,7 +23,7 @@ export function useMatches(scene: Scene): Latest<Match[]> {
   const time = { from: Math.max(selection?.from ?? 0, columns.from), to: Math.min(selection?.to ?? Infinity, columns.to) };
   return useLatest(`explore matches ${range.name} ${selection?.from} ${selection?.to} ${rows} ${spans} ${orderOf(scene)}`, range.version, async (signal) => {
     const [found, { overruled }] = await Promise.all([getMatches(spans, orderOf(scene), time, rows, signal), scene.counting]);
-    return overruled ? withFailures(found, spans, orderOf(scene), overruled, signal) : found;
+    return withRequests(overruled ? await withFailures(found, spans, orderOf(scene), overruled, signal) : found, signal);
   });
 }
 

@@ -1,7 +1,7 @@
 import { colorsInTrace } from '../../components/service-colors';
 import { Icon } from '../../components/icon';
 import { formatAgo, formatDuration, formatTime, groupDigits, plural } from '../../model/format';
-import { matchToShow, servicesOf } from '../../model/results';
+import { headingOf, matchToShow, servicesOf } from '../../model/results';
 import type { Match, TraceSummary } from '../../model/summaries';
 import { Outcome } from './outcome';
 import { traceHref } from './trace-href';
@@ -27,6 +27,7 @@ export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpe
   const services = servicesOf(t);
   const chips = services.slice(0, mostChips);
   const colors = colorsInTrace(chips.map((s) => s.name));
+  const { service, operation } = headingOf(t);
   const match = matchToShow(t);
   const origin = t.outcome?.origin;
   const failure = origin && `${origin.service}: ${origin.message ?? origin.name}`;
@@ -37,8 +38,8 @@ export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpe
         onClick={onOpen} onPointerEnter={() => onPoint(t.traceId)} onPointerLeave={() => onPoint(null)} onFocus={() => onPoint(t.traceId)} onBlur={() => onPoint(null)}>
         <span class="trace-what">
           <span class="trace-headline">
-            {t.rootService
-              ? <><bdi class="trace-root" title={t.rootService}>{t.rootService}</bdi><span class="sr-only">: </span><bdi class="trace-operation" title={t.rootOperation}>{t.rootOperation || 'no name'}</bdi></>
+            {service
+              ? <><bdi class="trace-root" title={service}>{service}</bdi><span class="sr-only">: </span><bdi class="trace-operation" title={operation}>{operation || 'no name'}</bdi></>
               : <span class="trace-root none">No root span</span>}
             <Outcome of={t} />
             {t.orphans > 0 && <span class="badge warn" title="Spans whose parent is not stored, or has not arrived yet"><Icon name="warning" />{plural(t.orphans, 'orphan')}</span>}

@@ -4,12 +4,13 @@ import type { Transcript } from '../../api/llm';
 import { href } from '../../state/router';
 import { CopyButton } from '../../components/copy-button';
 import { Icon } from '../../components/icon';
+import { RequestOutcome } from '../../components/request-outcome';
 import { ServiceName } from '../../components/service-name';
 import { UsageFacts } from '../../components/usage-facts';
 import type { Clock } from '../../model/clocks';
 import { formatAgo, formatDuration, formatTime, formatTimeExact, groupDigits, plural } from '../../model/format';
 import { patternLinks, type LinkPattern } from '../../model/link-patterns';
-import { mainRoot, nameOf, serviceOf } from '../../model/trace';
+import { headingOf, mainRoot, nameOf, requestBelowRoot, serviceOf } from '../../model/trace';
 import { countWarned } from '../../model/warnings';
 import type { Analysis } from './analysis';
 import { ArchiveButton } from './archive-button';
@@ -36,13 +37,15 @@ export function TraceHeader({ source: { id, file }, analysis, models, patterns, 
   const { t, warnings } = analysis;
   const warned = countWarned(warnings);
   const root = mainRoot(t);
+  const { service, operation } = headingOf(t);
+  const below = requestBelowRoot(t);
   const apart = clocks.reduce((most, c) => Math.max(most, Math.abs(c.shift)), 0);
   return (
     <header class="trace-head">
       <div class="trace-title">
         <h1>
-          <ServiceName name={serviceOf(t, root)} />
-          <bdi class="trace-name" title={nameOf(t, root)}>{nameOf(t, root)}</bdi>
+          <ServiceName name={service} />
+          <bdi class="trace-name" title={operation}>{operation}</bdi>
         </h1>
         <div class="trace-links">
           <span class="trace-id">
@@ -56,8 +59,10 @@ export function TraceHeader({ source: { id, file }, analysis, models, patterns, 
         </div>
       </div>
       <dl class="facts">
+        {below && <Fact name="Outcome"><RequestOutcome of={{ ...below, status: below.status ?? (below.outcome === 'ok' ? 'OK' : '') }} /></Fact>}
         <Fact name="Duration"><strong>{formatDuration(t.duration)}</strong></Fact>
         <Fact name="Start"><time title={formatTimeExact(t.start)}>{formatTime(t.start)}</time> <span class="ago">{formatAgo(t.start)}</span></Fact>
+        {below && <Fact name="Root"><bdi>{serviceOf(t, root)}</bdi>: <bdi>{nameOf(t, root)}</bdi></Fact>}
         <Fact name="Spans">{groupDigits(t.count)}</Fact>
         <Fact name="Services">{groupDigits(t.services.length)}</Fact>
         <Fact name="Depth">{groupDigits(t.levels)}</Fact>

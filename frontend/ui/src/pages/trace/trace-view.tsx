@@ -15,7 +15,7 @@ import type { LinkPatterns } from '../../model/link-patterns';
 import { countRecords } from '../../model/records';
 import { hiddenRepeats } from '../../model/repeats';
 import { matchingRows, reveal, visibleSpans } from '../../model/rows';
-import { mainRoot, nameOf, serviceOf } from '../../model/trace';
+import { headingOf } from '../../model/trace';
 import type { Shown } from './address';
 import { analyse } from './analysis';
 import { DetailPanel } from './detail/panel';
@@ -70,7 +70,8 @@ export function TraceView({ source }: { source: Source }) {
   const links = useCached('links', source.id, getLinkPatterns);
   const patterns = links.state === 'loaded' ? links.answer.value : noPatterns;
 
-  useTitle(`${serviceOf(t, mainRoot(t))}: ${nameOf(t, mainRoot(t))}`);
+  const heading = useMemo(() => headingOf(t), [t]);
+  useTitle(`${heading.service}: ${heading.operation}`);
 
   const filtered = shown.only && find.found.length > 0;
   const rows = useMemo(
