@@ -4,14 +4,20 @@ import "go.opentelemetry.io/collector/pdata/ptrace"
 
 const (
 	messagingConventions = "https://opentelemetry.io/docs/specs/semconv/messaging/messaging-spans/"
+	mcpConventions       = "https://opentelemetry.io/docs/specs/semconv/gen-ai/mcp/"
 	rpcConventions       = "https://opentelemetry.io/docs/specs/semconv/rpc/rpc-spans/"
 )
 
-var isNoConsumer = kind(ptrace.SpanKindUnspecified, ptrace.SpanKindInternal, ptrace.SpanKindClient)
+var (
+	isNoConsumer = kind(ptrace.SpanKindUnspecified, ptrace.SpanKindInternal, ptrace.SpanKindClient)
+	isJSONRPC    = has("rpc.system.name", "jsonrpc")
+	isMCP        = has("mcp.method.name")
+)
 
 // libraryScopes are the scopes of instrumentations. In Rust, all libraries use the program's.
 var libraryScopes = scope(
 	"*instrumentation*", "*Instrumentation*", "*opentelemetry*", "*OpenTelemetry*", "otel*", "*/otel*", "org.springframework.*", "next.js", "prisma",
+	"fastapi",
 )
 
 // Most of these rows are for spans whose attributes follow the conventions, and whose kind does not.
@@ -37,10 +43,10 @@ var anyLanguage = []Dialect{
 		Means: asServer,
 	},
 	{
-		Library: "A server of MCP records a method as an INTERNAL span",
-		Shown:   "https://opentelemetry.io/docs/specs/semconv/gen-ai/mcp/",
-		When:    []Test{has("mcp.method.name"), isInternal},
-		Means:   append([]Meaning{sets("rpc.system.name", "jsonrpc")}, asServer...),
+		// A client may add the same attributes to the span in which it executes a tool.
+		Library: "A server of MCP records a method as an INTERNAL span", Shown: mcpConventions,
+		When:  []Test{isMCP, isInternal, not(named("execute_tool", "execute_tool *"))},
+		Means: append([]Meaning{sets("rpc.system.name", "jsonrpc")}, asServer...),
 	},
 	{
 		Library: "A server of JSON-RPC or tRPC records a procedure as an INTERNAL span", Shown: rpcConventions,
@@ -54,7 +60,12 @@ var anyLanguage = []Dialect{
 	},
 	{
 		Library: "The codes of JSON-RPC are the application's own, and not those of gRPC", Shown: rpcConventions,
-		When:  []Test{has("rpc.system.name", "jsonrpc"), has(rpcCode)},
+		When:  []Test{isJSONRPC, has(rpcCode)},
+		Means: []Meaning{sets(rpcCode, "")},
+	},
+	{
+		Library: "MCP has the codes of JSON-RPC, and need not name that system", Shown: mcpConventions,
+		When:  []Test{isMCP, has(rpcCode)},
 		Means: []Meaning{sets(rpcCode, "")},
 	},
 	{

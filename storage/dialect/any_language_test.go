@@ -27,7 +27,12 @@ var _ = cases(
 	rowCase{
 		row:     "A server of MCP",
 		matches: []string{"Internal tools/call add | mcp.method.name=tools/call"},
-		misses:  []string{"Client tools/call add | mcp.method.name=tools/call"},
+		misses:  []string{"Client tools/call add | mcp.method.name=tools/call", "Internal execute_tool add | mcp.method.name=tools/call"},
+	},
+	rowCase{
+		row:     "MCP has the codes",
+		matches: []string{"Server tools/call add | mcp.method.name=tools/call | rpc.response.status_code=1"},
+		misses:  []string{"Server shop.Cart/Get | rpc.response.status_code=CANCELLED"},
 	},
 	rowCase{
 		row:     "A server of JSON-RPC or tRPC records a procedure as an INTERNAL span",

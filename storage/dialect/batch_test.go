@@ -48,6 +48,9 @@ func pass(rng *rand.Rand, s *spans.Span, events *[]event, t dialect.Test) {
 		s.Message = text
 	case storage.OfEventName:
 		*events = append(*events, event{name: text})
+		if t.Twice {
+			*events = append(*events, event{name: text})
+		}
 	case storage.OfEvent:
 		*events = append(*events, event{"exception", t.Field.Key, text})
 	default:

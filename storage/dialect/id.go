@@ -32,7 +32,7 @@ func digestOf(rows []Dialect) uint64 {
 	text := fmt.Appendf(nil, "%q\n", []string{ProxyCallee, ProxyFlags, meshPrefix, NoCalleePattern, OwnReplyPattern, gatewayName.String()})
 	for _, d := range rows {
 		for _, t := range d.When {
-			text = fmt.Appendf(text, "when %d %q %q %q %t ", t.Field.Of, t.Field.Key, t.Values, t.Above, t.Not)
+			text = fmt.Appendf(text, "when %d %q %q %q %t %t ", t.Field.Of, t.Field.Key, t.Values, t.Above, t.Twice, t.Not)
 		}
 		for _, m := range d.Means {
 			text = fmt.Appendf(text, "means %d %q %d %d %q %q ", m.Field.Of, m.Field.Key, m.Value.Type, m.Value.Num, m.Value.Text, m.Key)

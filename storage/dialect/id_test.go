@@ -27,6 +27,7 @@ func TestIDFollowsContent(t *testing.T) {
 		"a tested field":    func(r []Dialect) { r[1].When[0].Field = statusField },
 		"the tested values": func(r []Dialect) { r[0].When[0].Values = []string{"x y"} },
 		"a path":            func(r []Dialect) { r[0].When[0].Above = "url.path" },
+		"a repetition":      func(r []Dialect) { r[0].When[0].Twice = true },
 		"an inversion":      func(r []Dialect) { r[0].When[0].Not = true },
 		"a given field":     func(r []Dialect) { r[1].Means[0] = is(Left) },
 		"a given text":      func(r []Dialect) { r[0].Means[0].Value = text("w") },
@@ -42,7 +43,7 @@ func TestIDFollowsContent(t *testing.T) {
 }
 
 func TestDigestKnowsAllPartsOfARow(t *testing.T) {
-	for part, want := range map[reflect.Type]int{reflect.TypeFor[Dialect](): 4, reflect.TypeFor[Test](): 4, reflect.TypeFor[Meaning](): 3} {
+	for part, want := range map[reflect.Type]int{reflect.TypeFor[Dialect](): 4, reflect.TypeFor[Test](): 5, reflect.TypeFor[Meaning](): 3} {
 		if part.NumField() != want {
 			t.Errorf("%s has other fields: add them to digestOf, and then to this test", part)
 		}

@@ -3,17 +3,21 @@ package dialect
 import "slices"
 
 const (
-	springBoot3 = "spring-boot3-micrometer-otlp"
-	jdbcDriver  = "jdbc.datasource.driver"
+	springBoot3      = "spring-boot3-micrometer-otlp"
+	jdbcObservations = "https://github.com/jdbc-observations/datasource-micrometer/tree/v1.0.6"
+	jdbcDriver       = "jdbc.datasource.driver"
 )
 
-var java = slices.Concat(micrometer, jdbcSystems(), []Dialect{
-	{
-		Library: "Quarkus marks a request whose client has closed the connection as an error", Shown: "quarkus",
-		When:  []Test{has(errorType, "io.vertx.core.http.HttpClosedException", "java.net.SocketException"), scope("io.quarkus.opentelemetry"), isServer},
+var java = slices.Concat(micrometer, jdbcSystems(), inBothConventions(func(http httpKeys) Dialect {
+	// The type of that error depends on the transport. An error of the application has a code.
+	return Dialect{
+		Library: "Quarkus marks a request whose connection has broken as an error", Shown: "quarkus",
+		When:  []Test{scope("io.quarkus.opentelemetry"), isServer, isError, has(http.method), not(has(http.code))},
 		Means: []Meaning{is(Closed)},
-	},
+	}
+}), []Dialect{
 	{
+		// A span of the injected Tracer looks the same. Either is a run only if it begins the work of its process.
 		Library: "Quarkus gives a scheduled run no attributes, unlike a method with @WithSpan", Shown: "quarkus",
 		When:  []Test{scope("io.quarkus.opentelemetry"), isInternal, not(has("code.function")), not(has("code.function.name"))},
 		Means: []Meaning{sets("job.system", "quarkus")},
@@ -24,11 +28,14 @@ var java = slices.Concat(micrometer, jdbcSystems(), []Dialect{
 		Means: []Meaning{is(Closed)},
 	},
 	{
-		Library: "The Java agent marks a call of WebClient whose subscription has ended", Shown: "agent-webflux-grpc",
-		When:  []Test{has(errorType, "cancelled"), scope("io.opentelemetry.spring-webflux-*", "io.opentelemetry.reactor-netty-*"), isClient},
+		Library: "The Java agent marks a request or a call of WebFlux whose subscription has ended", Shown: "agent-webflux-grpc",
+		When:  []Test{has(errorType, "cancelled"), scope("io.opentelemetry.spring-webflux-*", "io.opentelemetry.reactor-netty-*")},
 		Means: []Meaning{is(Closed)},
 	},
 })
+
+// isFilterChain avoids the attribute with the section, whose key is misspelt before Spring Security 6.5.
+var isFilterChain = has("spring.security.filterchain.position")
 
 var micrometer = []Dialect{
 	{
@@ -48,12 +55,12 @@ var micrometer = []Dialect{
 	},
 	{
 		Library: "Spring Security's first filters have no server span above them on the management port", Shown: springBoot3,
-		When:  []Test{has("spring.security.reached.filter.section", "before")},
+		When:  []Test{isFilterChain, named("security filterchain before")},
 		Means: []Meaning{is(Probe)},
 	},
 	{
 		Library: "Spring Security's last filters are a second trace on the management port", Shown: springBoot3,
-		When:  []Test{has("spring.security.reached.filter.section", "after")},
+		When:  []Test{isFilterChain, named("security filterchain after")},
 		Means: []Meaning{is(Step)},
 	},
 	{
@@ -71,6 +78,26 @@ var micrometer = []Dialect{
 		When:  []Test{has("jdbc.datasource.name"), named("connection", "result-set", "generated-keys")},
 		Means: []Meaning{stage("part")},
 	},
+	{
+		Library: "datasource-micrometer 1.0 names no data source for a statement", Shown: jdbcObservations,
+		When:  []Test{has("jdbc.query[0]"), named("query")},
+		Means: []Meaning{reads("db.query.text", "jdbc.query[0]")},
+	},
+	{
+		Library: "datasource-micrometer 1.0 names only the pool of a connection that it cannot get", Shown: jdbcObservations,
+		When:  []Test{has("jdbc.datasource.pool"), named("connection"), isError},
+		Means: []Meaning{stage("pool")},
+	},
+	{
+		Library: "datasource-micrometer 1.0 names only the pool of a connection that it holds", Shown: jdbcObservations,
+		When:  []Test{has("jdbc.datasource.pool"), named("connection")},
+		Means: []Meaning{stage("part")},
+	},
+	{
+		Library: "datasource-micrometer 1.0 names no data source for fetching rows", Shown: jdbcObservations,
+		When:  []Test{has("jdbc.row-count"), named("result-set")},
+		Means: []Meaning{stage("part")},
+	},
 }
 
 func jdbcSystems() (rows []Dialect) {
@@ -80,10 +107,13 @@ func jdbcSystems() (rows []Dialect) {
 		{"org.mariadb.*", "mariadb"},
 		{"oracle.jdbc.*", "oracle.db"},
 		{"com.microsoft.sqlserver.*", "microsoft.sql_server"},
+		{"org.h2.*", "h2database"},
+		{"org.sqlite.*", "sqlite"},
+		{"*", "other_sql"},
 	} {
 		rows = append(rows, Dialect{
 			Library: "datasource-micrometer names the driver instead of the system " + driver.system, Shown: springBoot3,
-			When:  []Test{has(jdbcDriver, driver.class), not(has("db.system"))},
+			When:  []Test{has(jdbcDriver, driver.class), not(has("db.system")), not(has("db.system.name"))},
 			Means: []Meaning{sets("db.system.name", driver.system)},
 		})
 	}

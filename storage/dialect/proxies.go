@@ -28,6 +28,7 @@ var (
 	clientHasClosed = has(ProxyFlags, "DC", "DC,*", "*,DC", "*,DC,*")
 	clientHasReset  = has(ProxyFlags, "DR", "DR,*", "*,DR", "*,DR,*")
 	isGivenUp       = has("canceled", "true")
+	hasTimedOut     = has(ProxyFlags, "UT", "UT,*", "*,UT", "*,UT,*", "SI", "SI,*", "*,SI", "*,SI,*")
 )
 
 var proxies = []Dialect{
@@ -43,8 +44,14 @@ var proxies = []Dialect{
 	},
 	{
 		Library: "Envoy marks an attempt that it has given up", Shown: envoy,
-		When:  []Test{isGivenUp, has("component", "proxy"), isProxied},
+		When:  []Test{isGivenUp, has("component", "proxy"), isProxied, not(hasTimedOut)},
 		Means: []Meaning{is(Closed)},
+	},
+	{
+		Library: "Envoy has the same mark, and no status, for an attempt that has passed its own timeout",
+		Shown:   "https://github.com/envoyproxy/envoy/blob/main/source/common/router/upstream_request.cc",
+		When:    []Test{isGivenUp, has("component", "proxy"), hasTimedOut},
+		Means:   []Meaning{asError},
 	},
 	{
 		Library: "Envoy has the flag DR if its client has reset the stream", Shown: envoyFlags,

@@ -19,7 +19,12 @@ var _ = cases(
 	rowCase{
 		row:     "Envoy marks an attempt",
 		matches: []string{envoyAttempt + " | canceled=true"},
-		misses:  []string{"Internal cancel order | canceled=true"},
+		misses:  []string{"Internal cancel order | canceled=true", envoyAttempt + " | canceled=true | response_flags=UT"},
+	},
+	rowCase{
+		row:     "Envoy has the same mark",
+		matches: []string{envoyAttempt + " | canceled=true | response_flags=UT", envoyAttempt + " | canceled=true | response_flags=SI"},
+		misses:  []string{envoyAttempt + " | canceled=true | response_flags=-"},
 	},
 	rowCase{
 		row:     "Envoy has the flag DR",

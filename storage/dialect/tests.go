@@ -17,6 +17,8 @@ type Test struct {
 	Values []string
 	// Above, if not empty, is a span attribute with a path. The field must be a folder that contains it.
 	Above string
+	// Twice asks that the last two elements of a list have one of the values.
+	Twice bool
 	// Not inverts the result.
 	Not bool
 }
@@ -61,6 +63,9 @@ func (t *Test) finds(v storage.Value) bool {
 	case storage.Bool:
 		return t.findsText(strconv.FormatBool(v.Num != 0))
 	case storage.List:
+		if n := len(v.List); t.Twice {
+			return n >= 2 && t.finds(v.List[n-2]) && t.finds(v.List[n-1])
+		}
 		return slices.ContainsFunc(v.List, t.finds)
 	}
 	return false

@@ -35,6 +35,17 @@ var (
 	noError    = Meaning{Field: statusField, Value: integer(int(ptrace.StatusCodeUnset))}
 )
 
+// httpKeys are the attributes of one generation of the conventions for HTTP.
+type httpKeys struct{ method, code, scheme, path string }
+
+// inBothConventions returns a row for the stable conventions for HTTP, and one for the earlier ones.
+func inBothConventions(row func(httpKeys) Dialect) []Dialect {
+	stable := row(httpKeys{httpMethod, httpCode, "url.scheme", "url.path"})
+	earlier := row(httpKeys{"http.method", "http.status_code", "http.scheme", "http.target"})
+	earlier.Library += ", by the earlier conventions"
+	return []Dialect{stable, earlier}
+}
+
 func spanField(key string) storage.Field { return storage.Field{Of: storage.OfSpan, Key: key} }
 
 func text(s string) storage.Value { return storage.Value{Type: storage.Text, Text: s} }
