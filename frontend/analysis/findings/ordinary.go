@@ -133,13 +133,13 @@ func (fl *fleet) guessOrdinary(episodes []*episode) {
 		if e.isCount() || e.apart == derived.RoleWait || e.as == Status {
 			continue
 		}
-		points := fl.probesAndWaitsFor(e, episodes)
+		points := slices.Concat(fl.probesAndWaitsFor(e, episodes), fl.refusalsAround(e))
 		for _, callee := range fl.ordered {
 			if fl.startsCold(callee, e) && g.reaches(cmp.Or(e.dependency, nodeOf(e.service)), nodeOf(callee.whole.service)) {
 				points = append(points, callee.coldStarts...)
 			}
 		}
-		e.ordinary = points != nil && fl.badAmong(points, e) >= tally.Bulk*e.addedShare()*e.during.Bad[e.test]
+		e.ordinary = len(points) > 0 && fl.badAmong(points, e) >= tally.Bulk*e.addedShare()*e.during.Bad[e.test]
 	}
 }
 
@@ -165,6 +165,24 @@ func (fl *fleet) probesAndWaitsFor(e *episode, all []*episode) (points []rollups
 	for _, s := range sv.waits {
 		if e.what() == Slow && !slices.ContainsFunc(s.classes, func(c derived.Class) bool { return fl.isLoop(s.identity, c) }) {
 			points = append(points, s.points...)
+		}
+	}
+	return points
+}
+
+// refusalsAround returns the refused requests that may account for the errors of inner spans, with their calls as errors.
+func (fl *fleet) refusalsAround(e *episode) (points []rollups.Point) {
+	isInner := e.dependency.Name == "" && !e.hasRequests && !e.entry && (e.kind <= kindInternal || e.apart == derived.RoleRepeat)
+	if e.what() != Errors || e.role != plain || !isInner {
+		return nil
+	}
+	for _, c := range fl.coded {
+		if c.outcome != derived.OutcomeRefused || c.Role != derived.RoleRequest || fl.operationOf(&c.Key).service != e.service {
+			continue
+		}
+		for _, p := range c.Points {
+			p.Errors, p.ExtrapolatedErrors = p.Calls, p.Extrapolated
+			points = append(points, p)
 		}
 	}
 	return points
@@ -198,13 +216,14 @@ func (fl *fleet) startsCold(sv *service, e *episode) bool {
 	return areMore && areFew && areShort && !areSlower
 }
 
-// isOrdinary reports whether a bad call of an episode is a part of a probe, or is slow for a wait or a cold start.
+// isOrdinary reports whether a bad call of an episode is a part of a probe, fails with a refusal, or is slow for a wait or a
+// cold start.
 func (fl *fleet) isOrdinary(call *span, e *episode) bool {
 	if call.isWithin(derived.RoleProbe) {
 		return true
 	}
 	if e.what() != Slow {
-		return false
+		return call.failsWithRefusal()
 	}
 	var waited int64
 	for s := range call.below {
@@ -220,6 +239,23 @@ func (fl *fleet) isOrdinary(call *span, e *episode) bool {
 	// A user who waits for a blocking command does feel it.
 	return call.isWithin(derived.RoleWait) || 2*waited > call.duration && !rollups.IsIncoming(call.entry().kind)
 }
+
+// failsWithRefusal reports whether a span is a failed step of a request that its service has refused. Frameworks turn
+// exceptions into codes such as 401, and the spans that such an exception passes through cannot tell it from a fault.
+func (s *span) failsWithRefusal() bool {
+	if !s.failed || s.role == derived.RoleRequest && !s.isLayer {
+		return false
+	}
+	for ; s.isStep() && s.awaited && s.parent.service == s.service; s = s.parent {
+		if s.parent.outcome == derived.OutcomeRefused {
+			return true
+		}
+	}
+	return false
+}
+
+// isStep reports whether a span is work within a request, and has no code of its own.
+func (s *span) isStep() bool { return s.code == 0 && (s.kind <= kindInternal || s.isLayer) }
 
 // isHarmless reports whether an episode is ordinary, and shows no condition.
 func (e *episode) isHarmless() bool { return e.ordinary && !e.fires }

@@ -97,6 +97,15 @@ func TestOutcomes(t *testing.T) {
 		"users get 401 with the status error": {want: "status web 401 own", says: "get status 401", root: func(hit bool) *step {
 			return server("web", 5).answering(code(hit, 401)).failing(hit, "denied")
 		}},
+		"a framework fails its own spans for a 401": {want: "status web 401 own", says: "get status 401", root: func(hit bool) *step {
+			return server("web", 5, nestJS(hit)).answering(code(hit, 401))
+		}},
+		"the same within a server's span that has the route": {want: "status web 401 own", root: func(hit bool) *step {
+			return server("web", 5, nestJS(hit)).with("http.route", "/orders").answering(code(hit, 401))
+		}},
+		"a framework fails its own spans for a 500": {want: "errors web own", root: func(hit bool) *step {
+			return server("web", 5, nestJS(hit)).answering(code(hit, 500))
+		}},
 		"a callee refuses": {want: "status auth 401 own", root: func(hit bool) *step {
 			call := client(1, server("auth", 5).answering(code(hit, 401))).answering(code(hit, 401)).failing(hit, "401")
 			return server("web", 5, call).answering(code(hit, 500))
@@ -201,6 +210,21 @@ func TestCrawlerGetsAnErrorStatusWithIts404(t *testing.T) {
 	for _, f := range w.find(true) {
 		if f.Severity != Minor || f.Kind == Errors {
 			t.Errorf("%s: %s", f.Severity, f.Summary)
+		}
+	}
+}
+
+func TestInnerSpansFailWithAScannersRefusals(t *testing.T) {
+	for _, route := range []any{nil, "/orders"} {
+		w := newWorld(t).run(20, 40, func(m, i int) *step {
+			isScanner := i >= 20
+			request := server("web", 5, nestJS(isScanner)).with("http.route", route).answering(pick(isScanner, 401, 200))
+			return pick(isScanner && m < -5, nil, request)
+		})
+		for _, f := range append(w.find(false), w.expect(true, "status web 401 own -5..")...) {
+			if f.Severity != Minor || f.Kind == Errors {
+				t.Errorf("%s: %s", f.Severity, f.Summary)
+			}
 		}
 	}
 }

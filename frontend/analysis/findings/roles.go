@@ -178,7 +178,7 @@ func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
 		fl.byRole[subjectKey{id, plain}] = s
 		fl.subjects = append(fl.subjects, s)
 	}
-	s.addSpans(series)
+	s.addSpans(withoutYieldedErrors(series))
 	fl.noteFacts(s, series)
 	s.hasRequests = s.hasRequests || series.Role == derived.RoleRequest
 	class := traffic.ClassOf(&series.Key)
@@ -207,6 +207,20 @@ func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
 	if series.Facts.Has(derived.ColdStart) && id.apart == "" {
 		sv.coldStarts = append(sv.coldStarts, series.Points...)
 	}
+}
+
+// withoutYieldedErrors clears the errors of a series whose requests count with the refusal or the cancellation that another
+// layer records.
+func withoutYieldedErrors(series *rollups.Series) *rollups.Series {
+	if !series.Facts.Has(traffic.Replaced) || !series.Facts.Has(derived.Failed) {
+		return series
+	}
+	cleared := *series
+	cleared.Points = slices.Clone(series.Points)
+	for i := range cleared.Points {
+		cleared.Points[i].Errors, cleared.Points[i].ExtrapolatedErrors = 0, 0
+	}
+	return &cleared
 }
 
 // addUntracedCalls counts a refusal as an error, because it can fail a request too.

@@ -43,6 +43,12 @@ func nextJS(route string, ms float64) *step {
 	return named("GET", server("web", 1, nested))
 }
 
+// nestJS has the spans below a request. The instrumentation fails them for any exception, whatever code it stands for.
+func nestJS(throws bool) *step {
+	controller := internal("Orders.find", 1, internal("find", 1).failing(throws, "Unauthorized")).failing(throws, "Unauthorized")
+	return internal("request handler", 1, controller.with("http.route", "/orders").with("http.request.method", "GET"))
+}
+
 // hop makes a span that of the sidecar with some name.
 func hop(name string, s *step) *step {
 	s.service = name
@@ -63,6 +69,10 @@ func TestRoles(t *testing.T) {
 	}{
 		"the spans below probes fail": {root: func(late bool, i int) *step {
 			return pick(i < 20, server("web", 5, query(2)), probe("web", internal("middleware", 1, query(2).failing(late, "starting")).passing()).passing())
+		}},
+		"a step fails unnoticed, beside some refusals": {want: "errors web own -5..", isMinor: true, root: func(late bool, i int) *step {
+			audit := internal("audit", 1).failing(late, "disk full")
+			return pick(i < 5, server("web", 5, nestJS(true)).answering(401), server("web", 5, audit).answering(200)).with("http.route", "/orders")
 		}},
 		"fewer pods are probed": {root: func(late bool, i int) *step {
 			return pick(i < 5, server("web", 5), pick(late && i > 8, nil, probe("web", query(2))))
