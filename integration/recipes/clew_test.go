@@ -63,7 +63,7 @@ func (b *backend) spans(t *testing.T) (spans []*tracepb.Span) {
 	t.Helper()
 	query := fmt.Sprintf("{ resource.service.name = %q }", service)
 	var found struct{ Traces []struct{ TraceID string } }
-	if err := json.Unmarshal(b.get(t, "/api/search?limit=100&q="+url.QueryEscape(query), "application/json"), &found); err != nil {
+	if err := json.Unmarshal(b.get(t, "/api/search?limit=1000&q="+url.QueryEscape(query), "application/json"), &found); err != nil {
 		t.Fatal(err)
 	}
 	for _, trace := range found.Traces {

@@ -50,6 +50,9 @@ func follow(t *testing.T, r recipe, p *project, clew *backend) {
 	address := chooseAddress(t, p)
 	last := len(s.commands) - 1
 	p.run(t, s.commands[:last]...)
+	if r.lint != "" {
+		p.run(t, r.lint)
+	}
 	program := start(t, p, s.commands[last])
 
 	for _, req := range requests {
@@ -65,18 +68,25 @@ func follow(t *testing.T, r recipe, p *project, clew *backend) {
 		}
 	}
 	testwait.NoError(t, "Clew has all requests", func() error { return checkArrived(r, clew.spans(t)) })
+	if r.drive != nil {
+		r.drive(address)
+	}
 	program.stop(t, r.ctrlC) // some exporters send only now
 	checkTraces(t, requestSpans(clew.spans(t)))
 }
 
-// chooseAddress gives the program a free port on loopback, in the variables of each framework.
-func chooseAddress(t *testing.T, p *project) string {
+func freeAddress(t *testing.T) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	address := listener.Addr().String()
+	return listener.Addr().String()
+}
+
+// chooseAddress gives the program a free port on loopback, in the variables of each framework.
+func chooseAddress(t *testing.T, p *project) string {
+	address := freeAddress(t)
 	host, port, _ := net.SplitHostPort(address)
 	p.export("SERVER_ADDRESS", host)
 	p.export("SERVER_PORT", port)
@@ -92,6 +102,7 @@ func chooseAddress(t *testing.T, p *project) string {
 // A running is a program that has been started.
 type running struct {
 	process *os.Process
+	output  string // the path of a file
 	exited  chan struct{}
 }
 
@@ -108,7 +119,7 @@ func start(t *testing.T, p *project, line string) *running {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	r := &running{process: cmd.Process, exited: make(chan struct{})}
+	r := &running{process: cmd.Process, output: output.Name(), exited: make(chan struct{})}
 	go func() {
 		cmd.Wait()
 		close(r.exited)
@@ -116,7 +127,7 @@ func start(t *testing.T, p *project, line string) *running {
 	t.Cleanup(func() {
 		<-r.exited
 		if t.Failed() {
-			t.Logf("output of %s:\n%s", line, readFile(t, output.Name()))
+			t.Logf("output of %s:\n%s", line, readFile(t, r.output))
 		}
 	})
 	return r

@@ -58,7 +58,7 @@ func sectionOf(t *testing.T, page, heading string) section {
 // TestEveryRecipeHasAProgram fails if the manual gains a recipe that the suite does not run.
 func TestEveryRecipeHasAProgram(t *testing.T) {
 	followed := []string{pythonHeading}
-	for _, r := range slices.Concat(javaRecipes, pythonRecipes, []recipe{rustRecipe}) {
+	for _, r := range slices.Concat(javaRecipes, pythonRecipes, []recipe{rustRecipe, nodeRecipe, goRecipe}) {
 		sectionOf(t, recipesPage, r.heading)
 		followed = append(followed, r.heading)
 	}

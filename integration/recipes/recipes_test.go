@@ -1,6 +1,7 @@
 package recipes
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,6 +28,9 @@ type recipe struct {
 	logs    bool   // the manual says that it sends log records
 	noRetry bool   // the manual says that it loses refused spans
 	ctrlC   bool   // SIGTERM does not end it
+	lint    string // a command that checks the program once the recipe has built it
+	// drive, if set, sends more requests to the running program, and checks Clew's counts.
+	drive func(address string)
 }
 
 var (
@@ -43,6 +47,8 @@ var (
 		{heading: "Celery 5.7", program: "celery", worker: true},
 	}
 	rustRecipe = recipe{heading: "Rust with axum 0.8", program: "rust"}
+	nodeRecipe = recipe{heading: "Node with NestJS 12", program: "nestjs", lint: "npm run lint"}
+	goRecipe   = recipe{heading: "Go with net/http and pgx", program: "go", lint: `gofmt -d . && go vet`}
 )
 
 func TestJava(t *testing.T) {
@@ -137,4 +143,59 @@ func TestRust(t *testing.T) {
 	p.export("RUSTC_WORKSPACE_WRAPPER", "clippy-driver")
 	p.run(t, "cargo fmt --check", "cargo build --locked")
 	follow(t, rustRecipe, p, startClew(t, rustRecipe))
+}
+
+func TestNode(t *testing.T) {
+	effort.RequireSuite(t, effort.Recipes)
+	t.Parallel()
+	r := nodeRecipe
+	p := newProject(t, r.program, t.TempDir())
+	p.write(t, "src/modules.ts", sectionOf(t, recipesPage, r.heading).fenced["ts"])
+	p.export("DO_NOT_TRACK", "1") // Prisma's command reports its use otherwise
+	p.export("NO_UPDATE_NOTIFIER", "1")
+	p.run(t, "npm install")
+	startRedis(t, p)
+	db := startPostgres(t, p)
+	defer db.stop(t, true)
+	clew := startClew(t, r)
+
+	r.drive = func(address string) {
+		d := newDriver(address, "GET /split/:people")
+		d.call(t, "GET /admin", "/admin", refused)
+		add := func(id, people int, want counts) {
+			d.graphQL(t, "mutation AddBill", fmt.Sprintf("{ addBill(id: %d, people: %d) { id } }", id, people), want)
+		}
+		const shares = "{ bills { id share } }"
+		add(1, 2, succeeded)
+		add(2, 3, succeeded)
+		add(2, 3, failed)
+		add(3, -1, refused)
+		d.graphQL(t, "query Bills", shares, succeeded)
+		add(3, 0, succeeded) // its job fails, and so does its share within the list
+		d.graphQL(t, "query Bills", shares, failed)
+		d.requests.add("process receipts", counts{Calls: 3, Errors: 1})
+		clew.awaitCounts(t, d.requests, tally{"database": db.statements(t), "queue": {Calls: 3}})
+	}
+	follow(t, r, p, clew)
+}
+
+func TestGo(t *testing.T) {
+	effort.RequireSuite(t, effort.Recipes)
+	t.Parallel()
+	r := goRecipe
+	p := newProject(t, r.program, t.TempDir())
+	p.write(t, "telemetry.go", sectionOf(t, recipesPage, r.heading).fenced["go"])
+	db := startPostgres(t, p)
+	defer db.stop(t, true)
+	clew := startClew(t, r)
+
+	r.drive = func(address string) {
+		d := newDriver(address, "GET /split/{people}")
+		d.call(t, "GET /admin", "/admin", refused)
+		d.call(t, "POST /bills/{id}", "/bills/1", succeeded)
+		d.call(t, "POST /bills/{id}", "/bills/2", succeeded)
+		d.call(t, "POST /bills/{id}", "/bills/2", failed)
+		clew.awaitCounts(t, d.requests, tally{"database": db.statements(t)})
+	}
+	follow(t, r, p, clew)
 }

@@ -1,0 +1,5 @@
+module shop
+
+go 1.27
+
+require github.com/jackc/pgx/v5 v5.14.1
