@@ -17,7 +17,8 @@ import (
 //
 // The result has every field and attribute that any copy has, in the span, its resource and its scope. Where copies
 // differ, the one that ends last counts, and among those the value with the greater canonical form. It has the events
-// and links of all copies, each as often as one copy has it, and the events in the order of their times.
+// and links of all copies, each as often as one copy has it, and the events in the order of their times. Maps are merged
+// like attributes, and take the place of any other value.
 //
 // If the copies differ in their namespace, or only some have one, the result has a list of all (mixedNamespaces).
 //
@@ -130,7 +131,7 @@ func (v *placed) isAfter(o *placed) bool {
 }
 
 // merge merges one message of each copy.
-func (m *copyMerger) merge(of *message, messages [][]byte) (out []byte) {
+func (m *copyMerger) merge(of *message, messages [][]byte) []byte {
 	best := map[place]*placed{}
 	if num := slices.Index(of.kinds[:], single); num >= 0 { // the resource, the scope or the status
 		inner := make([][]byte, len(messages))
@@ -139,16 +140,36 @@ func (m *copyMerger) merge(of *message, messages [][]byte) (out []byte) {
 		}
 		best[place{num: uint32(num)}] = &placed{fields: appendMessageField(nil, byte(num), m.merge(of.subs[num], inner)), rank: m.duration}
 	}
+	return m.mergePlaces(of, messages, best, func(at place) uint64 { return at.hash(of) }, 0)
+}
+
+// mergePlaces is merge for the places other than those that best has. hashOf names a place among all of the span.
+func (m *copyMerger) mergePlaces(of *message, messages [][]byte, best map[place]*placed, hashOf func(place) uint64, depth int) (out []byte) {
+	mapsAt := map[place][][]byte{} // the KeyValueList of each copy
 	for n, b := range messages {
 		for at, v := range placesOf(of, b) {
+			if entries, ok := of.mapIn(at, v); ok && depth < maxDepth {
+				if mapsAt[at] == nil {
+					mapsAt[at] = make([][]byte, len(messages))
+				}
+				mapsAt[at][n] = entries
+				continue
+			}
 			if !of.isList(at) {
-				v.rank = m.copies[n].durationOf(at.hash(of))
+				v.rank = m.copies[n].durationOf(hashOf(at))
 			}
 			v.canonical, _ = canonical(nil, v.fields, of, 0) // the fields were read before
 			if len(v.canonical) > 0 && (best[at] == nil || v.isAfter(best[at])) {
 				best[at] = v
 			}
 		}
+	}
+	for at, lists := range mapsAt {
+		outer := binary.LittleEndian.AppendUint64(nil, hashOf(at))
+		hashOfEntry := func(entry place) uint64 { return xxhash.Sum64(append(slices.Clip(outer), entry.key...)) }
+		value := appendMessageField(nil, mapField, m.mergePlaces(keyValueList, lists, map[place]*placed{}, hashOfEntry, depth+1))
+		attribute := appendMessageField(appendMessageField(nil, 1, []byte(at.key)), 2, value)
+		best[at] = &placed{fields: appendMessageField(nil, byte(at.num), attribute), rank: m.duration}
 	}
 	if of == resourceMessage && m.namespaces != nil {
 		best[place{1, namespaceKey}] = &placed{fields: m.namespaces, rank: m.duration}
@@ -157,7 +178,7 @@ func (m *copyMerger) merge(of *message, messages [][]byte) (out []byte) {
 		v := best[at]
 		out = append(out, v.fields...)
 		if !of.isList(at) && v.rank < m.duration {
-			m.borrowed[at.hash(of)] = v.rank
+			m.borrowed[hashOf(at)] = v.rank
 		}
 	}
 	return out
@@ -171,6 +192,40 @@ func (c *mergedCopy) durationOf(place uint64) int64 {
 }
 
 func (m *message) isList(at place) bool { return at.num == unknownField || m.kinds[at.num] == list }
+
+// mapField is the field of an AnyValue that has a map.
+const mapField = 6
+
+// mapIn returns the KeyValueList in a place, if that has one attribute with nothing but its key and a well-formed map.
+func (m *message) mapIn(at place, v *placed) (entries []byte, ok bool) {
+	if at.num == unknownField || m.kinds[at.num] != multiset || v.rank != 1 {
+		return nil, false
+	}
+	attribute, _ := NextField(v.fields, 0)
+	var values [][]byte
+	for i := 0; i < len(attribute.Data); {
+		var f Field
+		if f, i = NextField(attribute.Data, i); i < 0 || f.Wire != 2 || f.Num > 2 {
+			return nil, false
+		}
+		if f.Num == 2 {
+			values = append(values, f.Data)
+		}
+	}
+	if len(values) != 1 || len(values[0]) == 0 {
+		return nil, false
+	}
+	f, end := NextField(values[0], 0)
+	if end != len(values[0]) || f.Num != mapField || f.Wire != 2 {
+		return nil, false
+	}
+	for i := 0; i < len(f.Data); {
+		if _, i = NextField(f.Data, i); i < 0 {
+			return nil, false
+		}
+	}
+	return f.Data, true
+}
 
 // placesOf divides a message into its places, up to where it is damaged. The rank of each is its number of fields. It
 // leaves out the resource, the scope, the status and borrowedField.

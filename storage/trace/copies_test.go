@@ -69,10 +69,13 @@ func onlySpan(t *testing.T, otlp []byte) sent {
 
 func randomCopy(rng *rand.Rand) sent {
 	text := func() string { return []string{"", "x", "y"}[rng.IntN(3)] }
-	attributes := func() map[string]any {
+	var attributes func() map[string]any
+	attributes = func() map[string]any {
 		out := map[string]any{}
 		for _, key := range []string{"a", "b", "c"} {
-			if v := text(); v != "" {
+			if key == "c" && rng.IntN(2) == 0 {
+				out[key] = attributes()
+			} else if v := text(); v != "" {
 				out[key] = v
 			}
 		}

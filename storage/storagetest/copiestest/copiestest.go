@@ -2,7 +2,7 @@
 // shares no code with Clew.
 //
 // It is for generated spans. It knows no log records, counts of dropped items or schema URLs, and decides no tie between
-// lists or maps.
+// lists.
 package copiestest
 
 import (
@@ -135,6 +135,18 @@ func mergeAttributes(out sent, copies []sent, of func(sent) pcommon.Map) {
 		for key := range of(c).All() {
 			best, _ := of(winner(copies, func(c sent) string { return valueText(of(c).Get(key)) })).Get(key)
 			best.CopyTo(of(out).PutEmpty(key))
+			inner := func(c sent) pcommon.Map {
+				v, _ := of(c).Get(key)
+				return v.Map()
+			}
+			withMap := slices.DeleteFunc(slices.Clone(copies), func(c sent) bool {
+				v, ok := of(c).Get(key)
+				return !ok || v.Type() != pcommon.ValueTypeMap
+			})
+			if len(withMap) > 0 {
+				of(out).PutEmptyMap(key)
+				mergeAttributes(out, withMap, inner)
+			}
 		}
 	}
 }
