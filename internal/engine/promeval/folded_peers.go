@@ -28,7 +28,9 @@ type seenNodes struct {
 	named  map[rollups.Node]bool // those that the selector spells out
 }
 
-// notePeers takes note of the ends that the part tells apart in some edges.
+// notePeers records what mayLackPeers needs of the edges that were read for the part. For the client and the server, if
+// the part groups by it, that is which of the nodes that the selector names have edges of their own, and which kinds of
+// node were folded in edges that pass the selector's other matchers.
 func (p *part) notePeers(edges []rollups.Series) {
 	for i, end := range edgeEnds {
 		if p.subject != rollups.Edges || p.by&end.field == 0 {
