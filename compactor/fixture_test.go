@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -25,6 +26,7 @@ import (
 
 // lab is a store with blocks of real spans, and the ground truth about them.
 type lab struct {
+	earlier   bool // new blocks have the rows and trees of 0.6.0
 	t         testing.TB
 	now       time.Time // everyone's, and the store's if it is in memory
 	store     backend.Store
@@ -94,6 +96,10 @@ func (l *lab) buildOf(id tenant.ID, requests [][]byte) (manifest.Add, map[[32]by
 		}
 	}
 	set.Seal()
+	order := set.Order()
+	if l.earlier {
+		set, order = blocktest.AssembledEarlier(l.t, now, requests...)
+	}
 	l.seq++
 	o := block.WriteOptions{ID: ulid.Make(), Tenant: id, ClusterID: "lab", Created: l.now, Rules: l.counted,
 		Coverage: []block.Coverage{{Boot: l.boot, Builder: "lab", Intervals: block.Intervals{{From: l.seq, To: l.seq}}}}}
@@ -101,9 +107,12 @@ func (l *lab) buildOf(id tenant.ID, requests [][]byte) (manifest.Add, map[[32]by
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	m, err := block.Write(ctx, backend.BlockOutput(ctx, l.store, id, o.ID), set, set.Order(), o)
+	m, err := block.Write(ctx, backend.BlockOutput(ctx, l.store, id, o.ID), set, order, o)
 	if err != nil {
 		l.t.Fatal(err)
+	}
+	if l.earlier {
+		m.Assembly = 0
 	}
 	st, err := l.store.Stat(ctx, backend.BlockPrefix(id, o.ID)+block.MetaObject)
 	if err != nil {

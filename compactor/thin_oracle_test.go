@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/copiestest"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
@@ -31,12 +32,13 @@ import (
 // oracleTrace is what the oracle knows of a trace.
 type oracleTrace struct {
 	id    trace.ID
-	spans map[string]ptrace.Span
-	last  time.Time // when it was last pushed
+	sent  [][]byte
+	spans []ptrace.Span // with their copies merged
+	last  time.Time     // when it was last pushed
 }
 
 func (t *oracleTrace) has(f func(ptrace.Span) bool) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(t.spans)), f)
+	return slices.ContainsFunc(t.spans, f)
 }
 
 func (t *oracleTrace) hasKind(k ptrace.SpanKind) bool {
@@ -98,7 +100,7 @@ func newOracle(t *testing.T, seed uint64, counts map[string]int) *oracle {
 	return o
 }
 
-// wave makes some traces. Their spans arrive within 20 hours, some of them twice.
+// wave makes some traces. Their spans arrive within 20 hours, some of them twice or in differing copies.
 func (o *oracle) wave(hour int) {
 	o.waves = append(o.waves, time.Now())
 	spans := rollupstest.RandomSpans(o.rng, time.Now(), 10+o.rng.IntN(20))
@@ -106,7 +108,7 @@ func (o *oracle) wave(hour int) {
 		return // an earlier trace has that ID
 	}
 	usual := 0
-	for _, b := range spans {
+	for _, b := range rollupstest.WithCopies(o.rng, spans, 0, o.rng.IntN(2)*len(spans)) {
 		if o.rng.IntN(10) == 0 {
 			usual = o.rng.IntN(3)
 		}
@@ -139,9 +141,13 @@ func (o *oracle) arrive(hour int) {
 	for _, b := range spans {
 		s := decodeSpan(b)
 		if o.traces[s.id] == nil {
-			o.traces[s.id] = &oracleTrace{id: s.id, spans: map[string]ptrace.Span{}}
+			o.traces[s.id] = &oracleTrace{id: s.id}
 		}
-		o.traces[s.id].spans[string(b)], o.traces[s.id].last = s.Span, time.Now()
+		t := o.traces[s.id]
+		t.sent, t.spans, t.last = append(t.sent, b), nil, time.Now()
+		for _, merged := range copiestest.Merged(o.t, t.sent...) {
+			t.spans = append(t.spans, decodeSpan(merged).Span)
+		}
 	}
 }
 

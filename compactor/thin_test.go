@@ -206,6 +206,44 @@ func checkEstimates(l *rulesLab, errs, others int) {
 	}
 }
 
+// TestRulesJudgeMergedSpans has copies in two blocks that are not merged, or in one of 0.6.0 that is not rewritten.
+func TestRulesJudgeMergedSpans(t *testing.T) {
+	for _, earlier := range []bool{false, true} {
+		testwait.Bubble(t, func(t *testing.T) {
+			l := newRulesLab(t, 1, `
+rules:
+  - {query: '{ name = "starting" }', retention: 20d}
+  - {query: '{ name = "job" && status = error }', retention: 10d}
+  - {query: '{}', retention: 2d}`, func(c *Config) { c.UpgradeRateBytes = 0 })
+			l.earlier = earlier
+			finished := func(b []byte) []byte {
+				td, _ := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(b) // spanOf has marshalled it
+				s := td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
+				s.SetEndTimestamp(s.EndTimestamp() + 1e9)
+				b, _ = new(ptrace.ProtoMarshaler).MarshalTraces(td)
+				return b
+			}
+			first := [][]byte{spanOf(1, 1, "starting", unset), spanOf(2, 1, "starting", failure), spanOf(1, 2, "step", unset)}
+			last := [][]byte{finished(spanOf(1, 1, "job", unset)), finished(spanOf(2, 1, "job", unset))}
+			if earlier {
+				l.push(append(first, last...)...)
+			} else {
+				l.push(first...)
+				l.at(day)
+				l.push(last...)
+			}
+			for _, step := range []struct {
+				days  time.Duration
+				spans map[int]int
+			}{{4, map[int]int{1: 0, 2: 1}}, {12, map[int]int{2: 0}}} {
+				l.at(step.days * day)
+				l.expect(step.spans)
+				l.checkAllRollups(l.all())
+			}
+		})
+	}
+}
+
 func TestRulesJudgeWholeTraces(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newRulesLab(t, 1, `

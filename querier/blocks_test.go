@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 
@@ -51,6 +52,27 @@ func mixInto(t testing.TB, rng *rand.Rand, pushes [][]byte, blocks *memoryBlocks
 			continue
 		}
 		blocks.write(t, rng, s)
+	}
+	return live, blocks
+}
+
+// mixWithEarlier is mix with most pushes in one or two blocks of 0.6.0, which come before or after the others.
+func mixWithEarlier(t testing.TB, rng *rand.Rand, pushes [][]byte, cache *block.Cache) (live sets, blocks *memoryBlocks) {
+	t.Helper()
+	var groups [3][][]byte
+	for _, b := range pushes {
+		for range 1 + rng.IntN(5)/4 {
+			n := pick(rng, 0, 0, 0, 0, 1, 2)
+			groups[n] = append(groups[n], b)
+		}
+	}
+	blocks = newMemoryBlocks(cache)
+	for _, n := range rng.Perm(len(groups)) {
+		if n == 2 {
+			live, _ = mixInto(t, rng, groups[n], blocks)
+		} else if len(slices.Concat(groups[n]...)) > 0 {
+			blocks.writeEarlier(t, rng, groups[n]...)
+		}
 	}
 	return live, blocks
 }

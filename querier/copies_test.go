@@ -48,7 +48,7 @@ func inCopies(rng *rand.Rand, spans []*oSpan) (sent []*oSpan) {
 			last.event, last.parent = nil, [8]byte{}
 			last.resource = slices.DeleteFunc(slices.Clone(s.resource), func(a oAttr) bool { return a.key != "k8s.namespace.name" })
 		}
-		sent, s.otherNames = append(sent, &last, &early), []string{last.name, early.name}
+		sent = append(sent, &last, &early)
 	}
 	return sent
 }
@@ -71,11 +71,15 @@ func TestCopiesInEveryPlace(t *testing.T) {
 }
 
 func withCopiesInEveryPlace(t *testing.T, pushes [3][]*oSpan, check func(*testing.T, anyQuerier)) {
-	for _, place := range []string{"one head", "three heads", "blocks and a head", "three blocks", "merged"} {
+	for _, place := range []string{"one head", "three heads", "blocks and a head", "three blocks", "merged", "a block of 0.6.0"} {
 		rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 		var live sets
 		for n, spans := range pushes {
 			switch set := setOf(t, encode(t, spans)); {
+			case place == "a block of 0.6.0":
+				if n == 0 {
+					blocks.writeEarlier(t, rng, encode(t, slices.Concat(pushes[:]...)))
+				}
 			case place == "one head":
 				live = sets{setOf(t, encode(t, slices.Concat(pushes[:]...)))}
 			case place == "three heads", place == "blocks and a head" && n == 2:
@@ -201,6 +205,15 @@ func checkJobs(t *testing.T, q anyQuerier, jobs int) {
 		}
 		if got := len(m.Series) > 0; got && m.Series[0].Points[0].Value != float64(want) || !got && want > 0 {
 			t.Errorf("%s counts %+v, want %d", filter, m.Series, want)
+		}
+	}
+	if ops, _, err := q.Operations(ctx, tenant.Single, "jobs"); err != nil || fmt.Sprint(ops) != "[{export 2} {step 1}]" {
+		t.Errorf("the list of operations is %v, %v", ops, err)
+	}
+	for _, maxSpans := range []int64{0, 1000} {
+		names, err := q.TagValues(ctx, tenant.Single, &traceql.TagValuesRequest{Field: &traceql.Field{Intrinsic: traceql.SpanName}, MaxSpans: maxSpans})
+		if err != nil || len(names.Values) != 2 || names.Values[0].S != "export" {
+			t.Errorf("the list of names is %+v, %v", names, err)
 		}
 	}
 	for query, want := range map[*storage.Query]int{{Operation: "starting"}: 0, {Operation: "export", Tags: []storage.Tag{{Key: "user", Value: "u1"}}}: jobs / 4} {

@@ -38,6 +38,7 @@
 //   - count removed spans: the rollups of spans that retention rules have removed.
 //   - count copies: the pages that have duplicates or deleted traces.
 //   - merge copies of several sources: the traces with differing copies of a span, whose rows are hidden.
+//   - check block of an earlier release: the IDs and starts of its spans, which show the copies that it has not merged.
 //   - skip short traces: only the blocks and row groups that may have a long trace.
 //
 // Rollups answer rates, counts, and quantiles and histograms of duration. The query must use only service, name,

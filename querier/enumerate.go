@@ -28,7 +28,7 @@ func (q *Querier) Enumerate(ctx context.Context, id tenant.ID, query *traceql.Qu
 		if query != nil {
 			s.DependsOn(scan.DerivedIn(query))
 		}
-		round, err = search.Enumerate(ctx, s, e, program)
+		round, err = search.Enumerate(ctx, s, e, query, program)
 		return err
 	})
 	return round, err

@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
@@ -195,6 +196,23 @@ func (s *memoryBlocks) writeGroups(t testing.TB, rng *rand.Rand, set *columns.Se
 	if err != nil {
 		t.Fatal(err)
 	}
+	return s.replace(nil, m)[0]
+}
+
+// writeEarlier adds some pushes as a block with the rows and trees of 0.6.0.
+func (s *memoryBlocks) writeEarlier(t testing.TB, rng *rand.Rand, pushes ...[]byte) *manifest.Entry {
+	t.Helper()
+	set, order := blocktest.AssembledEarlier(t, base, pushes...)
+	id, o := s.create(rng)
+	opts := block.WriteOptions{ID: id, Tenant: tenant.Single, ClusterID: "c"}
+	if len(order.Rows) < 1000 {
+		opts.RowGroupRows, opts.PageRows = 1+rng.IntN(20), 1+rng.IntN(10)
+	}
+	m, err := block.Write(t.Context(), o, set, order, opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Assembly = 0
 	return s.replace(nil, m)[0]
 }
 

@@ -34,8 +34,7 @@ type oSpan struct {
 	start, end    uint64
 	attrs         []oAttr
 	resource      []oAttr
-	event         []oAttr  // attributes of one event; nil = no event
-	otherNames    []string // those of its copies
+	event         []oAttr // attributes of one event; nil = no event
 }
 
 // over returns the span's end time, or its start if the end is earlier.
@@ -221,7 +220,10 @@ func TestOracle(t *testing.T) {
 			blocks.merge(part, rng)
 			check(t, rng, fmt.Sprintf("%d sets, %d merged blocks", len(live), len(blocks.list())), newQuerier(live, blocks), spans)
 		})
-		cases += 5 * 12
+		testseed.Part(t, func(part testing.TB) {
+			check(t, rng, "in blocks of 0.6.0", newQuerier(mixWithEarlier(part, rng, pushes, newCache(part, rng))), spans)
+		})
+		cases += 6 * 12
 		if t.Failed() {
 			t.Fatalf("round %d", round)
 		}
@@ -251,15 +253,6 @@ func check(t *testing.T, rng *rand.Rand, where string, q anyQuerier, spans []*oS
 		services[s.serviceName()] = true
 		byTrace[s.trace]++
 	}
-	overruled := map[string]map[storage.Operation]bool{}
-	for _, s := range spans {
-		if overruled[s.serviceName()] == nil {
-			overruled[s.serviceName()] = map[storage.Operation]bool{}
-		}
-		for _, name := range s.otherNames {
-			overruled[s.serviceName()][storage.Operation{Name: name, Kind: uint8(s.kind)}] = true
-		}
-	}
 	list, _, err := q.Services(ctx, tenant.Single)
 	if err != nil || len(list) != len(services) || !slices.IsSorted(list) {
 		t.Errorf("%s: services %q, %v; want %v", where, list, err, services)
@@ -272,8 +265,6 @@ func check(t *testing.T, rng *rand.Rand, where string, q anyQuerier, spans []*oS
 			}
 		}
 		ops, _, err := q.Operations(ctx, tenant.Single, service)
-		// The lists also have the names of copies that do not count.
-		ops = slices.DeleteFunc(ops, func(op storage.Operation) bool { return overruled[service][op] && !want[op] })
 		if err != nil || len(ops) != len(want) {
 			t.Errorf("%s: operations of %s: %v, %v; want %v", where, service, ops, err, want)
 		}

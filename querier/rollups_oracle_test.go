@@ -42,6 +42,7 @@ type fleet struct {
 	blocks  *memoryBlocks
 	querier *querier.Querier
 	spans   [][]byte // not pushed yet
+	earlier bool     // most blocks are as 0.6.0 wrote them
 
 	pushed  [][]byte
 	inLive  [2][][]byte
@@ -68,6 +69,17 @@ func newFleet(t *testing.T, rng *rand.Rand) *fleet {
 	return f
 }
 
+// varySpans gives the spans of every other round differing copies. In half of those, links name parents, and blocks are
+// of 0.6.0.
+func (f *fleet) varySpans(round int) {
+	if f.earlier = round%4 == 1; f.earlier {
+		f.spans = withParentsInLinks(f.t, f.rng, f.spans)
+	}
+	if round%2 == 1 {
+		f.spans = rollupstest.WithCopies(f.rng, f.spans, 0, len(f.spans))
+	}
+}
+
 // push sends new spans and some duplicates to an ingester.
 func (f *fleet) push() {
 	n := min(len(f.spans), 1+f.rng.IntN(30))
@@ -87,6 +99,10 @@ func (f *fleet) push() {
 func (f *fleet) cut() {
 	from, all := f.rng.IntN(2), f.live.sets
 	if len(f.inLive[from]) == 0 {
+		return
+	}
+	if f.earlier && f.rng.IntN(3) > 0 {
+		f.inBlock[f.blocks.writeEarlier(f.t, f.rng, f.inLive[from]...)], f.inLive[from], all[from] = f.inLive[from], nil, setOf(f.t, nil)
 		return
 	}
 	set := all[from]
@@ -207,9 +223,7 @@ func TestRollupsOracle(t *testing.T) {
 	for round := range minutesRounds(t) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
-		if round%2 == 1 {
-			f.spans = rollupstest.WithCopies(rng, f.spans, 0, len(f.spans))
-		}
+		f.varySpans(round)
 		var usual []*rollups.Request
 		for range 3 {
 			usual = append(usual, rollupstest.RandomRequest(rng, minutesBegin))

@@ -223,9 +223,7 @@ func TestShardedOracle(t *testing.T) {
 		withRestartsAndRareNames(f)
 		withSampling(f)
 		hasCopies := round%2 == 1
-		if hasCopies {
-			f.spans = rollupstest.WithCopies(rng, f.spans, 0, len(f.spans))
-		}
+		f.varySpans(round)
 		f.blocks.notes = notes{}
 		var calls atomic.Int64
 		failing := intercepted(func(method string) (string, error) {

@@ -87,6 +87,13 @@ func everywhere() []traceqltest.Place {
 			}
 			return traceqltest.EngineOf(newWithin(anyBudget(rng), live, blocks, 64<<20))
 		}},
+		{Name: "in blocks of 0.6.0", Put: func(t testing.TB, rng *rand.Rand, pushes [][]byte) traceqltest.Engine {
+			live, blocks := mixWithEarlier(t, rng, pushes, newCache(t, rng))
+			if rng.IntN(2) == 0 {
+				blocks.buildTraceTable(t)
+			}
+			return traceqltest.EngineOf(newWithin(anyBudget(rng), live, blocks, 64<<20))
+		}},
 		{Name: "merged", Put: func(t testing.TB, rng *rand.Rand, pushes [][]byte) traceqltest.Engine {
 			live, blocks := mix(t, rng, pushes, newCache(t, rng))
 			for range 1 + rng.IntN(2) {

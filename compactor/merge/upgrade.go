@@ -13,7 +13,7 @@ import (
 
 // A block is outdated if it has an earlier format, or if its rollups were counted under other rules than its tenant has
 // now. Queries must scan such a block, and convert its counts of removed spans. A block of an earlier versions.Assembly
-// is outdated too, because queries take its rows and trees as they are. The compactor rewrites outdated blocks when it
+// is outdated too, because queries must check its rows and trees. The compactor rewrites outdated blocks when it
 // has nothing else to do, at a limited rate. That is a merge with one input, so a crash leaves either block.
 
 // UpgradeRate limits the rewrites of outdated blocks of all tenants together. Env.Working guards it.

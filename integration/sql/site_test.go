@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -183,6 +184,16 @@ func (l *lab) add(o block.WriteOptions, requests ...[]byte) *block.Meta {
 	m := l.build(o, requests...)
 	must(l.blocks.Add(l.Context(), m, begun))
 	return m
+}
+
+// addEarlier adds a block with the rows and trees of 0.6.0.
+func (l *lab) addEarlier(requests ...[]byte) {
+	begun, o := must(l.blocks.BeginBlock(l.Context(), l.tenant)), smallPages
+	o.Tenant, o.ID = l.tenant, ulid.Make()
+	set, order := blocktest.AssembledEarlier(l, now, requests...)
+	m := must(block.Write(l.Context(), backend.BlockOutput(l.Context(), l.store, l.tenant, o.ID), set, order, o))
+	m.Assembly = 0
+	must(l.blocks.Add(l.Context(), m, begun))
 }
 
 func (l *lab) addShop() {

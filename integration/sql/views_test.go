@@ -16,10 +16,12 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/querier/traceql/traceqltest"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
@@ -146,6 +148,38 @@ func TestViewsOfRandomSpans(t *testing.T) {
 	all := l.addRandom()
 	l.expect("SELECT count(*) FROM spans", fmt.Sprint(len(all)))
 	l.expectSameRows()
+}
+
+// TestViewsOfCopies has differing copies in several blocks. One is of 0.6.0, and has parents in links too.
+func TestViewsOfCopies(t *testing.T) {
+	effort.RequireSuite(t, effort.DuckDB)
+	l, rng := newLab(t), rand.New(rand.NewPCG(testseed.New(t), 1))
+	job := func(end pcommon.Timestamp, namespace string, attributes map[string]any) []byte {
+		td := ptrace.NewTraces()
+		rs, s := addSpan(td, "jobs", 1)
+		rs.Resource().Attributes().PutStr("k8s.namespace.name", namespace)
+		s.SetEndTimestamp(s.StartTimestamp() + end)
+		s.Events().AppendEmpty().Attributes().PutStr("token", "secret of "+namespace)
+		spans.ChildOf(s, spans.ID(7))
+		_ = s.Attributes().FromRaw(attributes)
+		return marshal(t, td)
+	}
+	pushes := traceqltest.WithCopies(rng, traceqltest.RandomSet(rng)).OTLP()
+	half := len(pushes) / 2
+	l.addEarlier(append(pushes[:half:half], job(1, "a", map[string]any{"it's/": "early", "m": map[string]any{"x": 1, "y": 1}}))...)
+	l.add(smallPages, append(pushes[half:], job(2, "b", map[string]any{"m": map[string]any{"y": 2}}))...)
+	const jobs = `SELECT duration_ns, parent_span_id, attributes->'/it''s~1', attributes->'/m/x', attributes->'/m/y', resource->'k8s.namespace.name',
+		(SELECT count(attributes->'token') FROM events WHERE service = 'jobs') FROM spans WHERE service = 'jobs'`
+	want := `2|` + pcommon.SpanID(spans.ID(7)).String() + `|"early"|1|2|["a","b"]|`
+	l.expect(jobs, want+"2")
+	l.expectSameRows()
+	if views := l.views(); strings.Contains(views, "early") || strings.Contains(views, "secret") {
+		t.Errorf("the statements have a value:\n%s", views)
+	}
+	l.hide(manifest.AddTombstone{Attribute: "event.token"}, 1)
+	l.expect(jobs, want+"0")
+	l.hide(manifest.AddTombstone{}, 1)
+	l.expect(jobs, "")
 }
 
 // addRandom adds blocks that share spans and traces, and returns the identities of the spans.

@@ -2,7 +2,8 @@
 // creates them, and so does an ingester that takes over from another.
 //
 // Of two equal spans, the one in the earlier part is the original and the other is the duplicate.
-// Copies of a span that are not equal are listed for both sources.
+// Copies of a span that are not equal are listed for both sources. The outdated rows of a block are listed as
+// copies that differ from themselves.
 // The compactor's duplicate index covers most pairs of blocks. Other pairs that overlap in time are
 // compared once (package storage/crossblock/duplicates), and the result is cached. If a query is
 // sharded by trace or by row group, each shard compares only its own traces.
@@ -56,18 +57,16 @@ func (d Found) PartIn(source int32) *snapshot.Part {
 	return d.Earlier
 }
 
-// DifferingRows returns the differing copies in one of the two sources, as if they were duplicates of the other's. If
-// onlyLosers is set, it leaves out those that end last.
-func (d Found) DifferingRows(source int32, onlyLosers bool) Found {
-	later := d.Part.Source == source
-	if !later {
-		d.Part, d.Earlier = d.Earlier, d.Part
+// DifferingRows returns the differing copies in one of the two sources, as if they were duplicates of the other's.
+func (d Found) DifferingRows(source int32) Found {
+	if d.Part.Source == source {
+		return Found{d.Part, d.Earlier, d.DifferingIn(true)}
 	}
-	if onlyLosers {
-		return Found{d.Part, d.Earlier, d.LosersIn(later)}
-	}
-	return Found{d.Part, d.Earlier, d.DifferingIn(later)}
+	return Found{d.Earlier, d.Part, d.DifferingIn(false)}
 }
+
+// IsOutdated reports whether the differing copies are the outdated rows of one part.
+func (d Found) IsOutdated() bool { return d.Part == d.Earlier }
 
 // NewFinder returns a Finder for the duplicates among the sources in scope.
 func NewFinder(s *snapshot.Snapshot, scope []int32, r Redactions) *Finder {
@@ -90,6 +89,9 @@ func (f *Finder) Find(ctx context.Context, sources []int32) (err error) {
 			return err
 		}
 	}
+	if err := f.FindOutdated(ctx, sources); err != nil {
+		return err
+	}
 	var todo []*snapshot.Part
 	var unknown [][]*snapshot.Part
 	for _, i := range sources {
@@ -106,6 +108,24 @@ func (f *Finder) Find(ctx context.Context, sources []int32) (err error) {
 		if err := f.compare(ctx, p, unknown[k], nil, f.add); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// FindOutdated is the part of Find that compares no sources.
+func (f *Finder) FindOutdated(ctx context.Context, sources []int32) error {
+	if found, err := f.s.AnyOutdated(ctx, sources); !found || err != nil {
+		return err
+	}
+	for _, i := range sources {
+		if f.s.Outdated(i) == nil || slices.ContainsFunc(f.differing[i], Found.IsOutdated) {
+			continue
+		}
+		parts, err := f.s.Parts(ctx, []int32{i})
+		if err != nil {
+			return err
+		}
+		f.differing[i] = append(f.differing[i], Found{parts[0], parts[0], f.s.Outdated(i)})
 	}
 	return nil
 }
@@ -156,19 +176,17 @@ func (f *Finder) add(d Found) {
 	}
 }
 
-// InTraces returns the duplicates that a part has in some of its traces, given by their hashes, and
-// the copies there that do not end last. It compares no other traces, because proving two spans equal reads all columns of their pages.
-// It needs Snapshot.Parts for all sources.
+// InTraces returns what Find would find for a part in some of its traces, given by their hashes, and perhaps more. It
+// compares no other traces, because proving two spans equal reads all columns of their pages. It needs Snapshot.Parts
+// for all sources, and Snapshot.FindOutdated for that of the part.
 func (f *Finder) InTraces(ctx context.Context, p *snapshot.Part, wanted map[uint64]bool) (out []Found, err error) {
 	f.ReadIndex(ctx)
 	add := func(d Found) {
-		if d.Copies != nil && d.Part == p {
+		if d.Copies != nil {
 			out = append(out, d)
 		}
-		if len(d.Differing()) > 0 {
-			out = append(out, d.DifferingRows(p.Source, true))
-		}
 	}
+	add(Found{p, p, f.s.Outdated(p.Source)})
 	var unknown []*snapshot.Part
 	for _, i := range f.s.All() {
 		for _, o := range f.s.PartsOf(i) {

@@ -49,6 +49,7 @@ type span struct {
 	trace, id, parent int
 	service, user     string
 	second            int
+	unfinished        bool // it is a copy that ends at its start
 }
 
 func traceID(n int) (id trace.ID) {
@@ -79,6 +80,9 @@ func encode(spans []span) []byte {
 		out.SetKind(ptrace.SpanKindServer + ptrace.SpanKind(s.id%2))
 		out.SetStartTimestamp(pcommon.Timestamp(at(s.second)))
 		out.SetEndTimestamp(pcommon.Timestamp(at(s.second + 1)))
+		if s.unfinished {
+			out.SetEndTimestamp(out.StartTimestamp())
+		}
 		out.Attributes().PutStr("user", s.user)
 		out.Attributes().PutBool("is."+s.user, true)
 	}
@@ -316,7 +320,7 @@ func without(spans []span, deleted func(span) bool) []span {
 func callsOf(from, to int) (spans []span) {
 	for n := from; n < to; n++ {
 		user := []string{"alice", "bob", "carol"}[n%3]
-		spans = append(spans, span{n, 1, 0, "shop", user, n % 3000}, span{n, 2, 1, "bank of " + user, user, n % 3000})
+		spans = append(spans, span{n, 1, 0, "shop", user, n % 3000, false}, span{n, 2, 1, "bank of " + user, user, n % 3000, false})
 	}
 	return spans
 }

@@ -28,18 +28,24 @@ type world struct {
 
 var users = []string{"alice", "bob", "carol", "dave"}
 
-// spans returns spans of old and new traces, among them duplicates and late spans of deleted traces.
+// spans returns spans of old and new traces, among them duplicates, late spans of deleted traces, and unfinished copies
+// with another user.
 func (w *world) spans(n int) (out []span) {
 	known := map[[2]int]span{}
 	for _, s := range w.sent {
-		known[[2]int{s.trace, s.id}] = s
+		if !s.unfinished {
+			known[[2]int{s.trace, s.id}] = s
+		}
 	}
 	for w.traces += n / 3; len(out) < n; {
 		id, user := 1+w.IntN(4), users[w.IntN(len(users))]
-		s := span{w.IntN(w.traces), id, id - 1, "service of " + user, user, w.IntN(3000)}
+		s := span{w.IntN(w.traces), id, id - 1, "service of " + user, user, w.IntN(3000), false}
 		key := [2]int{s.trace, s.id}
 		if old, ok := known[key]; ok {
-			s = old
+			if s = old; w.IntN(2) == 0 {
+				s.user, s.unfinished = user, true
+				w.sent = append(w.sent, s)
+			}
 		} else {
 			known[key], w.sent = s, append(w.sent, s)
 		}
@@ -56,9 +62,11 @@ func (w *world) visible() []span {
 func (w *world) request() (r deletion.Record, ids []int, selects func([]span) bool) {
 	user, other, from := users[w.IntN(len(users))], users[w.IntN(len(users))], w.IntN(2000)
 	to := from + 1 + w.IntN(1000)
-	has := func(spans []span, ok func(span) bool) bool { return slices.ContainsFunc(spans, ok) }
+	has := func(spans []span, ok func(span) bool) bool {
+		return slices.ContainsFunc(spans, func(s span) bool { return !s.unfinished && ok(s) })
+	}
 	isUser := func(s span) bool { return s.user == user }
-	switch r = byQuery(fmt.Sprintf(`{ span.user = %q }`, user)); w.IntN(10) {
+	switch r = byQuery(fmt.Sprintf(`{ span.user = %q }`, user)); w.IntN(12) {
 	case 0, 1:
 		ids = w.Perm(w.traces + 5)[:1+w.IntN(w.traces/2)]
 		return deletion.Record{Kind: deletion.ByIDs}, ids, func(spans []span) bool { return slices.Contains(ids, spans[0].trace) }
@@ -81,7 +89,13 @@ func (w *world) request() (r deletion.Record, ids []int, selects func([]span) bo
 			})
 		}
 	case 6:
-		return byQuery(`{ } | count() = 1`), nil, func(spans []span) bool { return len(spans) == 1 }
+		return byQuery(`{ } | count() = 1`), nil, func(spans []span) bool { return len(without(spans, func(s span) bool { return s.unfinished })) == 1 }
+	case 9, 10:
+		return byQuery(fmt.Sprintf(`{ span.user = %q && span.is.%s = true }`, user, other)), nil, func(spans []span) bool {
+			return has(spans, func(s span) bool {
+				return isUser(s) && slices.ContainsFunc(spans, func(c span) bool { return c.id == s.id && c.user == other })
+			})
+		}
 	case 7, 8:
 		name := []string{"prod", "test", ""}[w.IntN(3)]
 		return byQuery(fmt.Sprintf(`{ span:environment = %q }`, name)), nil, func(spans []span) bool {

@@ -26,6 +26,9 @@ var cachedRootsHold = cache.Kind[bool]{Name: "roots_hold", Size: func(bool) int6
 // rootsHold reports whether every root in a time range is still a root after split traces are
 // joined. sources are those of the range. See metrics.Aggregator.TrustingRoots.
 func rootsHold(ctx context.Context, s *view.Set, sources []int32, within storage.TimeRange) (bool, error) {
+	if found, err := s.AnyOutdated(ctx, sources); found || err != nil {
+		return false, err
+	}
 	if err := s.Split.Find(ctx, sources); err != nil {
 		return false, err
 	}
@@ -98,6 +101,9 @@ type rootFinder struct {
 func (f *rootFinder) find(ctx context.Context, sources []int32) error {
 	s := f.set
 	if err := s.Split.Find(ctx, s.InPass()); err != nil {
+		return err
+	}
+	if err := s.FindOutdated(ctx, sources); err != nil {
 		return err
 	}
 	sources = slices.DeleteFunc(s.Working(sources), func(i int32) bool { return s.Split.Digest(i) == cache.Digest{} })

@@ -30,7 +30,7 @@ func newTagJob[A tagAggregator[A]](s *view.Set, empty A) *Job[A] {
 	j := &Job[A]{Set: s, Needs: plan.Needs{Pushdown: true}, Unit: view.Traces, Empty: empty, MayMatch: A.MayMatch,
 		Observe: func(ctx context.Context, to A, b *view.Batch) error { return to.Observe(ctx, b.Spans, b.Traces) }}
 	if empty.PerSpan() {
-		j.Unit = view.Fragments
+		j.Unit = view.Values
 	}
 	return j
 }
@@ -63,6 +63,9 @@ func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, 
 	cost := plan.ScanCost
 	if f, ok := operationFilterOf(req); ok {
 		j.Needs.Rollups, j.Rollup, cost = plan.OperationNames, f.addValues, plan.ListCost
+		if !f.names && f.name == nil { // all copies have one service
+			j.Unit = view.Fragments
+		}
 	}
 	if err := divide(ctx, s, !empty.PerSpan(), within, cost); err != nil {
 		return nil, err
@@ -96,6 +99,11 @@ func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, 
 // with its result and have only the other sources, so that a sample leaves out nothing that is cheap.
 func addListed(ctx context.Context, j *Job[*tags.Values]) (sources int, err error) {
 	s, all, fromList := j.Set, j.Sources, j.Rollup
+	if j.Unit == view.Values { // sources with differing copies of a span are left to the same run
+		if err := s.PrepareValues(ctx, all); err != nil {
+			return 0, err
+		}
+	}
 	var mu sync.Mutex
 	listed := map[int32]bool{}
 	for _, i := range all {
@@ -109,9 +117,12 @@ func addListed(ctx context.Context, j *Job[*tags.Values]) (sources int, err erro
 		listed[v.Source] = ok
 		return true, err
 	}
+	unit := j.Unit
+	j.Unit = view.Fragments
 	if err := j.Run(ctx); err != nil {
 		return 0, err
 	}
+	j.Unit = unit
 	var texts []string
 	for _, v := range j.Total.Answer(ctx) {
 		texts = append(texts, v.S)
@@ -139,6 +150,7 @@ func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, em
 			return nil, err
 		}
 		j.Sources, j.Needs.Rollups = s.InRange(within), plan.AttributeNames
+		j.Unit = view.Fragments // a merged span has the attributes of all its copies
 		j.Rollup = func(ctx context.Context, to *tags.Names, v view.View) (bool, error) {
 			names, err := v.AttributeNames(ctx)
 			to.Add(names)

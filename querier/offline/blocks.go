@@ -2,8 +2,10 @@ package offline
 
 import (
 	"context"
+	"maps"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
@@ -17,8 +19,11 @@ type Block struct {
 	*manifest.Entry
 	// Columns are the columns of the file in order, without the JSON columns at its end.
 	Columns []block.Column
-	// Counted excludes duplicates and deleted traces. It may include rows outside the time range.
+	// Counted excludes duplicates, Copies and deleted traces. It may include rows outside the time range.
 	Counted storage.Bitmap
+	// Copies has the rows for which a merged span counts, without redacted attributes. The other copies of their spans
+	// may be in any block.
+	Copies map[int]Span
 	// Redacted has the rows that must not show an attribute, but may still hold it.
 	Redacted map[redaction.Attribute]storage.Bitmap
 }
@@ -27,7 +32,7 @@ type Block struct {
 func (r *Reader) Blocks(ctx context.Context, within storage.TimeRange, yield func(*Block) error) error {
 	return r.run(ctx, func(ctx context.Context, s *view.Set) error {
 		sources := s.InRange(within)
-		s.Begin(view.StoredSpans, slices.Clone(sources))
+		s.Begin(view.Spans, slices.Clone(sources))
 		slices.Sort(sources) // the two parts of a block are then neighbours
 		var open *Block
 		for round := range slices.Chunk(sources, concurrency) {
@@ -92,12 +97,51 @@ func (r *Reader) describe(ctx context.Context, s *view.Set, source int32) (*Bloc
 			setFrom(b.Redacted[rule.Attribute], p.first[n], redacted)
 		}
 	}
-	return b, nil
+	b.Copies, err = p.copies(ctx, s.View(source))
+	return b, err
+}
+
+// copies returns Block.Copies for the part. The query is charged for them.
+func (p *part) copies(ctx context.Context, v view.View) (map[int]Span, error) {
+	out := map[int]Span{}
+	rows, err := v.CopyRows(ctx)
+	for n := 0; n < len(rows) && err == nil; n++ {
+		if rows[n].Any() {
+			err = p.addCopies(ctx, n, rows[n], out)
+		}
+	}
+	return out, err
+}
+
+func (p *part) addCopies(ctx context.Context, n int, rows storage.Bitmap, to map[int]Span) error {
+	t, err := storage.TraceIDsOf(ctx, p.Batches[n])
+	if err != nil {
+		return err
+	}
+	var traces []uint32
+	for at := range t.IDs {
+		if rows.CountRange(int(t.First[at]), int(t.First[at+1])) > 0 {
+			traces = append(traces, uint32(at))
+		}
+	}
+	ctx, done := memory.Step(ctx)
+	defer done()
+	return p.eachTrace(ctx, n, traces, func(at uint32, spans []Span) error {
+		size := 0
+		for i, s := range spans {
+			if row := int(t.First[at]) + i; rows.Has(row) {
+				to[p.first[n]+row] = Span{Resource: slices.Clone(s.Resource), Scope: slices.Clone(s.Scope), Raw: slices.Clone(s.Raw)}
+				size += len(s.Resource) + len(s.Scope) + len(s.Raw)
+			}
+		}
+		return memory.Of(ctx).Query().Charge(int64(size))
+	})
 }
 
 // add adds the rows of the block's other part.
 func (b *Block) add(part *Block) {
 	setFrom(b.Counted, 0, part.Counted)
+	maps.Copy(b.Copies, part.Copies)
 	for attribute, rows := range part.Redacted {
 		setFrom(rows, 0, b.Redacted[attribute])
 		b.Redacted[attribute] = rows

@@ -1,9 +1,11 @@
 package rollup
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"sort"
 
@@ -94,14 +96,16 @@ func (q *query) followLinks(ctx context.Context, round []*linking) error {
 	var all rollups.Links
 	tables := make([]*rollups.Table, len(round))
 	for k, l := range round {
-		elsewhere, err := q.set.CountedElsewhere(ctx, l.part, l.links.Linking())
-		if err != nil {
+		tables[k] = rollups.NewTable(q.fine.View)
+		if err := q.takeCounted(ctx, &all, l, tables[k]); err != nil {
 			return err
 		}
-		tables[k] = rollups.NewTable(q.fine.View)
-		all.Take(l.links, elsewhere, tables[k])
 	}
 	all.Sort()
+	assembled, err := q.findTargetsWithCopies(ctx, &all)
+	if err != nil {
+		return err
+	}
 	if err := q.findClaims(ctx, &all, round); err != nil {
 		return err
 	}
@@ -110,11 +114,11 @@ func (q *query) followLinks(ctx context.Context, round []*linking) error {
 	}
 	isSplit := func(id *trace.ID) bool { return q.set.Split.MayBeSplit(traceindex.Hash(id)) }
 	all.Count(isSplit)
-	if err := q.findTargets(ctx, &all, true); err != nil {
+	if err := q.findTargets(ctx, &all, true, assembled); err != nil {
 		return err
 	}
 	all.Count(isSplit)
-	if err := q.findTargets(ctx, &all, false); err != nil {
+	if err := q.findTargets(ctx, &all, false, assembled); err != nil {
 		return err
 	}
 	all.Count(nil)
@@ -126,6 +130,57 @@ func (q *query) followLinks(ctx context.Context, round []*linking) error {
 	return nil
 }
 
+// takeCounted adds the links of a part to others, without those of duplicates. The links of a merged span take the place
+// of those of its copies, in the first part whose copy has any.
+func (q *query) takeCounted(ctx context.Context, to *rollups.Links, l *linking, into *rollups.Table) error {
+	elsewhere, differing, err := q.set.CountedElsewhere(ctx, l.part, l.links.Linking())
+	if err != nil {
+		return err
+	}
+	to.Take(l.links, elsewhere, into)
+	gather := func(ctx context.Context, b storage.Batch) (*rollups.Links, error) {
+		links := new(rollups.Links)
+		return links, links.Gather(ctx, 0, b, storage.FullBitmap(b.Rows()))
+	}
+	linkingRows := func(ctx context.Context, b storage.Batch) ([]uint32, error) {
+		links, err := gather(ctx, b)
+		return links.Rows(), err
+	}
+	return q.set.EachMergedIn(ctx, l.part, differing, linkingRows, func(ctx context.Context, b storage.Batch) error {
+		links, err := gather(ctx, b)
+		to.Take(links, nil, into)
+		return err
+	})
+}
+
+// findTargetsWithCopies looks for the targets of links in the traces that have differing copies, and returns these traces.
+func (q *query) findTargetsWithCopies(ctx context.Context, links *rollups.Links) (ids []trace.ID, err error) {
+	if links.Bytes() == 0 {
+		return nil, nil
+	}
+	sources, _, err := q.withinReach(ctx, links, func(*snapshot.Part) bool { return true })
+	if err == nil {
+		ids, err = q.set.TracesWithCopiesIn(ctx, links.Traces(0, math.MaxUint64), sources)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for k := range ids {
+		links.Forget(&ids[k]) // readLinks may have found a copy
+	}
+	return ids, q.set.EachAssembled(ctx, ids, sources, func(ctx context.Context, b storage.Batch) error {
+		t, err := storage.TraceIDsOf(ctx, b)
+		if err != nil {
+			return err
+		}
+		places := make([]uint32, len(t.IDs))
+		for at := range places {
+			places[at] = uint32(at)
+		}
+		return links.Find(ctx, b, places)
+	})
+}
+
 // findClaims shows the create and receive spans of a round the links of all parts around them. It holds the
 // links of one other part at a time.
 func (q *query) findClaims(ctx context.Context, all *rollups.Links, round []*linking) error {
@@ -133,11 +188,10 @@ func (q *query) findClaims(ctx context.Context, all *rollups.Links, round []*lin
 	if !needed {
 		return nil
 	}
+	all.Claim(all)
 	known := map[*snapshot.Part]bool{}
 	for _, l := range round {
-		if known[l.part] = l.view.Shard().All(); known[l.part] {
-			all.Claim(l.links)
-		}
+		known[l.part] = l.view.Shard().All()
 	}
 	for _, p := range q.parts {
 		if known[p] || q.set.Sources[p.Source].Failed || !p.Starts.Overlaps(snapshot.Extent{From: from, To: to}) {
@@ -148,7 +202,9 @@ func (q *query) findClaims(ctx context.Context, all *rollups.Links, round []*lin
 		step, done := memory.Step(ctx)
 		err := q.readLinks(step, []*linking{other})
 		if err == nil {
-			all.Claim(other.links)
+			var counted rollups.Links
+			err = q.takeCounted(step, &counted, other, nil)
+			all.Claim(&counted)
 		}
 		if done(); err != nil {
 			return err
@@ -179,7 +235,7 @@ func (q *query) readLinks(ctx context.Context, round []*linking) error {
 				return nil
 			}
 			l.links.Sort()
-			if err := q.findIn(ctx, l.links, views[k], l.part.Starts, false); err != nil {
+			if err := q.findIn(ctx, l.links, views[k], l.part.Starts, false, nil); err != nil {
 				return err
 			}
 		}
@@ -214,34 +270,44 @@ func (q *query) reachesLive(p *snapshot.Part) bool {
 	return slices.ContainsFunc(q.parts, func(o *snapshot.Part) bool { return o.Live() && o.Starts.Overlaps(reach) })
 }
 
-// findTargets looks for the targets of links, either in all live sources within reach or in all blocks.
-func (q *query) findTargets(ctx context.Context, links *rollups.Links, live bool) error {
+// findTargets looks for the targets of links, either in all live sources within reach or in all blocks. It skips some
+// ascending traces.
+func (q *query) findTargets(ctx context.Context, links *rollups.Links, live bool, skipped []trace.ID) error {
 	if links.Bytes() == 0 {
 		return nil
 	}
+	sources, starts, err := q.withinReach(ctx, links, func(p *snapshot.Part) bool { return p.Live() == live })
+	if err != nil {
+		return err
+	}
+	return q.set.Read(ctx, sources, func(ctx context.Context, k int, _ storage.Source) error {
+		return q.findIn(ctx, links, q.set.View(sources[k]), starts[sources[k]], live, skipped)
+	})
+}
+
+// withinReach returns the sources of the wanted parts that may have targets of links, and when those parts' spans start.
+func (q *query) withinReach(ctx context.Context, links *rollups.Links, wanted func(*snapshot.Part) bool) (sources []int32, starts map[int32]snapshot.Extent, err error) {
 	var reach snapshot.Extent
 	reach.From, reach.To = links.Reach()
-	starts := map[int32]snapshot.Extent{} // from the parts, because a live source has grown since its bounds were taken
+	starts = map[int32]snapshot.Extent{} // from the parts, because a live source has grown since its bounds were taken
 	for _, p := range q.parts {
-		if p.Live() == live && !q.set.Sources[p.Source].Failed && p.Starts.Overlaps(reach) {
+		if wanted(p) && !q.set.Sources[p.Source].Failed && p.Starts.Overlaps(reach) {
 			known, ok := starts[p.Source]
 			if starts[p.Source] = p.Starts; ok {
 				starts[p.Source] = known.With(p.Starts)
 			}
 		}
 	}
-	sources, err := q.set.KeepWithSpansIn(ctx, slices.Sorted(maps.Keys(starts)), storage.TimeRange{Start: reach.From, End: reach.To + 1}, snapshot.Encloses)
-	if err != nil {
-		return err
-	}
-	return q.set.Read(ctx, sources, func(ctx context.Context, k int, _ storage.Source) error {
-		return q.findIn(ctx, links, q.set.View(sources[k]), starts[sources[k]], live)
-	})
+	sources, err = q.set.KeepWithSpansIn(ctx, slices.Sorted(maps.Keys(starts)), storage.TimeRange{Start: reach.From, End: reach.To + 1}, snapshot.Encloses)
+	return sources, starts, err
 }
 
-// findIn looks for the targets of links in a source whose spans start within an extent.
-func (q *query) findIn(ctx context.Context, links *rollups.Links, v view.View, starts snapshot.Extent, live bool) error {
-	ordinals, err := v.Ordinals(ctx, links.Traces(starts.From, starts.To))
+// findIn is findTargets for a source whose spans start within an extent.
+func (q *query) findIn(ctx context.Context, links *rollups.Links, v view.View, starts snapshot.Extent, live bool, skipped []trace.ID) error {
+	ordinals, err := v.Ordinals(ctx, slices.DeleteFunc(links.Traces(starts.From, starts.To), func(id trace.ID) bool {
+		_, found := slices.BinarySearchFunc(skipped, id, func(a, b trace.ID) int { return bytes.Compare(a[:], b[:]) })
+		return found
+	}))
 	if err != nil || len(ordinals) == 0 {
 		return err
 	}

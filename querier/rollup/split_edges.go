@@ -63,7 +63,7 @@ func (q *query) addSplitEdges(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return q.addOutdatedEdges(ctx)
 }
 
 // wholeOwners returns some owners outside the range of the request with all of their traces. The request needs

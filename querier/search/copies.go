@@ -65,12 +65,17 @@ func fieldsBehind(f *traceql.Field) int {
 	return 1
 }
 
-// withCopies returns, for each of some sources, the traces that may match only once their copies are merged.
+// withCopies returns, for each of some sources, the traces that may match only once their copies are merged, or their
+// outdated rows have got the parents that links name.
 func (s *search) withCopies(ctx context.Context, sources []int32) ([][]split.Trace, error) {
-	if s.varying < 2 {
+	if s.varying == 0 {
 		return make([][]split.Trace, len(sources)), nil
 	}
-	found, err := s.set.FindTracesWithCopies(ctx, sources, s.inRange)
+	var others []int32
+	if s.varying > 1 {
+		others = s.inRange
+	}
+	found, err := s.set.FindTracesWithCopies(ctx, sources, others)
 	for k := 0; k < len(found) && s.only != nil; k++ {
 		found[k] = slices.DeleteFunc(found[k], func(t split.Trace) bool { return !s.only.Has(&t.ID) })
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
@@ -56,8 +57,10 @@ type Round struct {
 
 type enumerator struct {
 	*Enumeration
-	set     *view.Set
-	columns *columnFinder // nil for IDs
+	set        *view.Set
+	columns    *columnFinder     // nil for IDs
+	withCopies map[trace.ID]bool // of the sources that are being searched
+	inRange    []int32
 	// whole means that a match depends on all fragments of a trace. A missing source could then cause a
 	// wrong match, so nothing is reported after a failure.
 	whole bool
@@ -69,17 +72,19 @@ type enumerator struct {
 	foundErr error
 }
 
-// Enumerate runs one round. program is nil if e has IDs.
-func Enumerate(ctx context.Context, set *view.Set, e *Enumeration, program *engine.Program) (*Round, error) {
+// Enumerate runs one round. program is the compiled query. Both are nil if e has IDs.
+func Enumerate(ctx context.Context, set *view.Set, e *Enumeration, query *traceql.Query, program *engine.Program) (*Round, error) {
 	began, n, out := time.Now(), &enumerator{Enumeration: e, set: set}, new(Round)
 	var filter *snapshot.ValueFilter
 	if program != nil {
 		n.columns, n.whole, filter = newColumnFinder(set, program), !program.PerSpan(), set.NewValueFilter(program.Wanted())
+		n.columns.mayLoseMatch = varyingFields(query.Pipeline) > 0
 	}
 	sources, err := set.WithSpansIn(ctx, e.Within, snapshot.Encloses)
 	if err != nil {
 		return nil, err
 	}
+	n.inRange = sources
 	var live, blocks []int32
 	for _, i := range sources {
 		switch out.Spans += int64(set.Sources[i].Bounds.Spans); {
@@ -150,13 +155,13 @@ func (n *enumerator) missing() (all []storage.FailedSource, live bool) {
 // search reports the matches in a group of sources, of which the value filter has left some.
 func (n *enumerator) search(ctx context.Context, sources, group []int32) (err error) {
 	n.unsettled = false
-	var straddling []split.Trace
+	var candidates []split.Trace
 	if n.columns != nil {
-		if straddling, err = n.columns.straddling(ctx, group, nil); err != nil {
+		if candidates, err = n.onlyJudgedWhole(ctx, sources, group); err != nil {
 			return err
 		}
 	}
-	if len(sources)+len(straddling) == 0 {
+	if len(sources)+len(candidates) == 0 {
 		return nil
 	}
 	if n.columns == nil {
@@ -180,12 +185,35 @@ func (n *enumerator) search(ctx context.Context, sources, group []int32) (err er
 		return err
 	})
 	if err == nil && n.foundErr == nil {
-		err = n.verify(ctx, append(slices.Concat(unsure...), straddling...))
+		err = n.verify(ctx, append(slices.Concat(unsure...), candidates...))
 	}
 	if n.foundErr != nil {
 		return n.foundErr
 	}
 	return err
+}
+
+// onlyJudgedWhole returns the traces of a group whose fragments do not show whether they match: those with differing
+// copies, which it also sets as withCopies, and the straddling ones. The value filter has left some sources of the group.
+func (n *enumerator) onlyJudgedWhole(ctx context.Context, sources, group []int32) (list []split.Trace, err error) {
+	if wanted := n.columns.program.Wanted(); wanted != nil && len(wanted.Hashes()) > 1 { // copies may have the values in different blocks
+		sources = group
+	}
+	var found [][]split.Trace
+	if n.columns.mayLoseMatch {
+		found, err = n.set.FindTracesWithCopies(ctx, sources, n.inRange)
+	} else {
+		err = n.set.FindOutdated(ctx, sources)
+	}
+	if err != nil {
+		return nil, err
+	}
+	list, n.withCopies = slices.Concat(found...), map[trace.ID]bool{}
+	for k := range list {
+		n.withCopies[list[k].ID] = true
+	}
+	straddling, err := n.columns.straddling(ctx, group, nil)
+	return append(list, straddling...), err
 }
 
 // report keeps an error of Found apart, because it must not count as the failure of a source.
@@ -215,7 +243,7 @@ func (n *enumerator) searchColumns(ctx context.Context, v view.View, report func
 		sure := make([]trace.ID, 0, len(m.traces))
 		for _, at := range m.traces {
 			t := split.TraceAt(rows, at, v.Source)
-			if t.Unsure = m.Split != nil && m.Split.Has(int(at)); t.Unsure || !n.overlaps(&t) {
+			if t.Unsure = m.Split != nil && m.Split.Has(int(at)); t.Unsure || n.withCopies[t.ID] || !n.overlaps(&t) {
 				unsure = append(unsure, t)
 			} else {
 				sure = append(sure, t.ID)

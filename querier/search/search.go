@@ -220,6 +220,9 @@ func (s *search) straddling(ctx context.Context, sources []int32) ([]split.Trace
 
 // readMatches finds the matches in some sources, concurrently.
 func (s *search) readMatches(ctx context.Context, sources []int32) ([]split.Trace, error) {
+	if err := s.set.FindOutdated(ctx, sources); err != nil {
+		return nil, err
+	}
 	if err := s.finder.prepare(ctx, sources); err != nil {
 		return nil, err
 	}

@@ -166,7 +166,7 @@ func (s *Snapshot) Failures() int { return s.failures }
 // Only such results may be cached.
 func (s *Snapshot) Watch() (complete func() bool) {
 	failures, tooLarge := s.failures, s.tooLarge
-	return func() bool { return failures == s.failures && tooLarge == s.tooLarge }
+	return func() bool { return failures == s.failures && tooLarge == s.tooLarge && !s.outdated.unknown }
 }
 
 // NearlyOver reports whether the query has used most of its time. It should then start no new

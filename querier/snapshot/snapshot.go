@@ -101,10 +101,11 @@ type Snapshot struct {
 	failures     int
 	tooLarge     int // how often a trace was too large to be handled as a whole
 
-	share   share
-	limiter batchLimiter
-	held    heldBlocks
-	steps   stepLog
+	outdated outdated
+	share    share
+	limiter  batchLimiter
+	held     heldBlocks
+	steps    stepLog
 
 	batchesRead atomic.Int64              // see stepContext
 	advanced    atomic.Pointer[time.Time] // see noteProgress

@@ -21,6 +21,8 @@ import (
 // the compactor's trace index or because a query has compared all blocks. Newer blocks and live
 // sources are unindexed.
 //
+// A trace also counts as split if snapshot.Snapshot.FindOutdated has found rows of it, because it must be assembled again.
+//
 // If a tenant has a segmented index, the Finder knows only the split traces of some sources. See scope.go.
 type Finder struct {
 	s     *snapshot.Snapshot
@@ -96,13 +98,13 @@ func (f *Finder) MayBeSplit(hash uint64) bool { return f.scope != nil || f.Has(h
 // Has reports whether a trace may be split. It looks only at the bits in mask, so that it gives
 // the same answer after more blocks were indexed. It is safe for concurrent use.
 func (f *Finder) Has(hash uint64) bool {
-	return f.suspectsAll || f.index.Several(hash) || f.unindexed.hasLike(hash, f.mask)
+	return f.suspectsAll || f.index.Several(hash) || f.unindexed.hasLike(hash, f.mask) || f.s.HasOutdated(hash)
 }
 
 // HasAnyIn reports whether a source may have a split trace. Unlike Digest, it does not visit each trace of the index,
 // which would delay a search that stops early. It is safe for concurrent use.
 func (f *Finder) HasAnyIn(source int32) bool {
-	if f.suspectsAll {
+	if f.suspectsAll || f.s.Outdated(source) != nil {
 		return true
 	}
 	f.sharersOnce.Do(func() {
@@ -184,7 +186,11 @@ func (f *Finder) Digest(source int32) cache.Digest {
 			}
 		}
 	})
-	if d := f.digests[source]; d != (cache.Digest{}) {
+	d := f.digests[source]
+	if f.s.Outdated(source) != nil {
+		d.Add(cache.DigestOf("outdated"))
+	}
+	if d != (cache.Digest{}) {
 		return cache.With(d, f.mask)
 	}
 	return cache.Digest{}

@@ -26,7 +26,29 @@ func (f *Finder) Locate(ctx context.Context, list []Trace) error {
 	if err != nil {
 		return err
 	}
-	return f.addFragments(ctx, list, found)
+	if err := f.addFragments(ctx, list, found); err != nil {
+		return err
+	}
+	return f.markOutdated(ctx, list)
+}
+
+// markOutdated makes the located traces split that have outdated rows.
+func (f *Finder) markOutdated(ctx context.Context, list []Trace) error {
+	var earlier []int32
+	for k := range list {
+		for _, fragment := range list[k].Fragments() {
+			if f.s.MayBeOutdated(fragment.Source) && !slices.Contains(earlier, fragment.Source) {
+				earlier = append(earlier, fragment.Source)
+			}
+		}
+	}
+	found, err := f.s.AnyOutdated(ctx, earlier)
+	for k := 0; k < len(list) && found; k++ {
+		if t := &list[k]; !t.IsSplit() && f.s.IsOutdated(&t.ID) {
+			t.all = &located{fragments: []Fragment{t.Found}}
+		}
+	}
+	return err
 }
 
 // nowhere is the source of a trace that was not found in the snapshot.

@@ -27,7 +27,7 @@ type Trace struct {
 	ID         trace.ID
 	Start, End uint64   // of the fragments that are known
 	Found      Fragment // where the query found it
-	all        *located // nil unless it is known to have several fragments
+	all        *located // nil unless it IsSplit
 	Spans      uint32   // of Found; 0 if not known
 	Unsure     bool     // it matches only if other fragments complete it
 	Group      uint8    // it is joined into one batch only with traces of the same group
@@ -53,7 +53,7 @@ func TraceAt(t *storage.TraceRows, at uint32, source int32) Trace {
 	return Trace{ID: t.IDs[at], Start: t.Start[at], End: max(t.Start[at], t.End[at]), Found: Fragment{source, t.OrdinalOf(at)}, Spans: t.First[at+1] - t.First[at]}
 }
 
-// IsSplit reports whether Finder.Locate has found more than one fragment.
+// IsSplit reports whether Finder.Locate has found more than one fragment, or one with outdated rows.
 func (t *Trace) IsSplit() bool { return t.all != nil }
 
 // Fragments returns the fragments that are known.

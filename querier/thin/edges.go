@@ -23,7 +23,7 @@ import (
 // compares the service graphs of all blocks, and the result holds only until the next thinning.
 func (j *Judge) LostEdges(ctx context.Context, before, after *manifest.State) (loss retention.Loss, err error) {
 	if j.linked && !j.cutsTraces {
-		if j.links, err = j.readLinks(ctx, before); err != nil && !errors.Is(err, errTooManyLinks) {
+		if j.links, err = j.readLinks(ctx, before); err != nil && !errors.Is(err, errTooManyLinks) && !errors.Is(err, errLinkedCopies) {
 			return loss, err
 		}
 	}

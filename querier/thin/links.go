@@ -1,6 +1,7 @@
 package thin
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -34,6 +35,9 @@ const (
 )
 
 var errTooManyLinks = errors.New("the span links of the downsampled blocks need too much memory")
+
+// errLinkedCopies is for a span at an end of a link whose copies differ. Only the service graph merges those.
+var errLinkedCopies = errors.New("the span links of the downsampled blocks depend on differing copies")
 
 // linkLoss is the links that depend on the removed traces.
 type linkLoss struct {
@@ -110,6 +114,15 @@ func (r *linkReader) addEnds(p *snapshot.Part, ids []trace.ID) error {
 	return nil
 }
 
+// duplicatesAmong returns the rows of a part whose links count elsewhere.
+func (r *linkReader) duplicatesAmong(ctx context.Context, p *snapshot.Part, links *rollups.Links) ([]storage.Bitmap, error) {
+	rows, differing, err := r.set.CountedElsewhere(ctx, p, links.Linking())
+	if err == nil && len(differing) > 0 {
+		err = errLinkedCopies
+	}
+	return rows, err
+}
+
 func (r *linkReader) addAffected(ctx context.Context, inputs []ulid.ULID, isRemoved func(*trace.ID) bool) error {
 	isInput := func(p *snapshot.Part) bool { return slices.Contains(inputs, r.entryOf(p).ID) }
 	own := slices.DeleteFunc(slices.Clone(r.parts), func(p *snapshot.Part) bool { return !isInput(p) })
@@ -119,7 +132,7 @@ func (r *linkReader) addAffected(ctx context.Context, inputs []ulid.ULID, isRemo
 		reach = append(reach, snapshot.Extent{From: from - min(from, uint64(rollups.ClaimAfter)), To: max(to, to+uint64(rollups.LinkBefore))})
 	}
 	add := func(ctx context.Context, p *snapshot.Part, links *rollups.Links) error {
-		elsewhere, err := r.set.CountedElsewhere(ctx, p, links.Linking())
+		elsewhere, err := r.duplicatesAmong(ctx, p, links)
 		if err != nil {
 			return err
 		}
@@ -154,7 +167,10 @@ func (r *linkReader) addClaimers(ctx context.Context) error {
 	}
 	contested := r.Contested()
 	wanted := &wantedSpans{linkingTo: func(id *trace.ID) bool { return has(contested, id) }}
-	return r.gather(ctx, r.within(snapshot.Extent{From: from, To: to}), wanted, func(_ context.Context, p *snapshot.Part, links *rollups.Links) error {
+	return r.gather(ctx, r.within(snapshot.Extent{From: from, To: to}), wanted, func(ctx context.Context, p *snapshot.Part, links *rollups.Links) error {
+		if _, err := r.duplicatesAmong(ctx, p, links); err != nil {
+			return err
+		}
 		return r.addEnds(p, r.AddClaimers(links))
 	})
 }
@@ -165,7 +181,15 @@ func (r *linkReader) findTargets(ctx context.Context) error {
 	if from > to {
 		return nil
 	}
-	return inTurns(ctx, r.set, r.within(snapshot.Extent{From: from, To: to}), func(ctx context.Context, p *snapshot.Part) (found []trace.ID, err error) {
+	parts := r.within(snapshot.Extent{From: from, To: to})
+	sources := make([]int32, len(parts))
+	for k, p := range parts {
+		sources[k] = p.Source
+	}
+	if ids, err := r.set.TracesWithCopiesIn(ctx, links.Traces(from, to), sources); err != nil || len(ids) > 0 {
+		return cmp.Or(err, errLinkedCopies)
+	}
+	return inTurns(ctx, r.set, parts, func(ctx context.Context, p *snapshot.Part) (found []trace.ID, err error) {
 		v := r.set.View(p.Source)
 		ordinals, err := v.Ordinals(ctx, links.Traces(p.Starts.From, p.Starts.To))
 		if err != nil || len(ordinals) == 0 {

@@ -51,10 +51,11 @@ func (b *matched) fragments(yield func(*fragment) bool) {
 	}
 }
 
-// splitTrace is a trace that has several fragments.
+// splitTrace is a trace that must be joined.
 type splitTrace struct {
-	fate   int32
-	blocks []*manifest.Entry
+	fate    int32
+	sources []int32
+	blocks  []*manifest.Entry
 }
 
 // matcher evaluates the queries of a policy on whole traces.
@@ -105,6 +106,9 @@ func (m *matcher) match(ctx context.Context, e *manifest.Entry) (*matched, error
 		if s.Sources[i].Entry != e {
 			continue
 		}
+		if err := s.FindOutdated(ctx, []int32{i}); err != nil {
+			return nil, err
+		}
 		p := part{source: i}
 		err := s.ReadOne(ctx, i, func(ctx context.Context, _ storage.Source) error {
 			return s.View(i).Each(ctx, "match rules", m.columns(), func(ctx context.Context, _ int, b *view.Batch) error {
@@ -149,7 +153,7 @@ func (m *matcher) columns() (fields []storage.Field) {
 	return fields
 }
 
-// matchSplit joins those of some traces that have several fragments, and records their fates.
+// matchSplit joins those of some traces that are split, and records their fates.
 func (m *matcher) matchSplit(ctx context.Context, list []split.Trace) error {
 	list, err := split.Distinct(ctx, list)
 	if err == nil {
@@ -162,7 +166,7 @@ func (m *matcher) matchSplit(ctx context.Context, list []split.Trace) error {
 	for _, t := range list {
 		known := &splitTrace{fate: deleted}
 		for _, f := range t.Fragments() {
-			known.blocks = append(known.blocks, m.set.Sources[f.Source].Entry)
+			known.sources, known.blocks = append(known.sources, f.Source), append(known.blocks, m.set.Sources[f.Source].Entry)
 		}
 		m.split[t.ID] = known
 	}

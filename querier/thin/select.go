@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
@@ -226,25 +227,63 @@ func record(t *block.Thinning, f *fragment, v *verdict) {
 	t.Kept = retention.AddKept(t.Kept, block.Kept{Rule: v.rule, Traces: 1, Spans: uint64(f.spans)})
 }
 
-// countRemoved counts the operations of the removed spans, without duplicates.
+// countRemoved counts the operations of the removed spans, without duplicates. A span whose differing copies are not all
+// removed counts where it stays.
 func (s *selector) countRemoved(ctx context.Context, out *retention.Selection) error {
 	out.Removed = rollups.NewBuilder(s.set.Derived)
 	var parts []part
-	var sources []int32
+	var sources, holders []int32
+	removedFrom := map[int32]map[trace.ID]bool{} // the split traces of each source
 	for _, b := range s.blocks {
 		for _, p := range b.parts {
-			if slices.ContainsFunc(p.batches, hasRemoved) {
-				parts, sources = append(parts, p), append(sources, p.source)
+			if !slices.ContainsFunc(p.batches, hasRemoved) {
+				continue
+			}
+			parts, sources, removedFrom[p.source] = append(parts, p), append(sources, p.source), map[trace.ID]bool{}
+			for _, batch := range p.batches {
+				for _, f := range batch {
+					if t := s.split[f.id]; t != nil && f.fate == removed {
+						holders, removedFrom[p.source][f.id] = append(holders, t.sources...), true
+					}
+				}
 			}
 		}
 	}
-	s.set.Begin(view.StoredSpans, sources)
+	s.set.Begin(view.Spans, slices.Compact(slices.Sorted(slices.Values(append(holders, sources...)))))
 	err := s.set.Prepare(ctx, sources)
 	for k := 0; k < len(parts) && err == nil; k++ {
 		err = s.set.ReadOne(ctx, parts[k].source, func(ctx context.Context, _ storage.Source) error { return s.countPart(ctx, parts[k], out.Removed) })
 		s.set.FreeMemory(ctx)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return s.set.EachMerged(ctx, func(ctx context.Context, list []view.Merged) error {
+		return s.countMerged(ctx, slices.DeleteFunc(list, func(m view.Merged) bool {
+			return slices.ContainsFunc(m.Parts, func(p *snapshot.Part) bool { return !removedFrom[p.Source][m.ID] })
+		}), out.Removed)
+	})
+}
+
+func (s *selector) countMerged(ctx context.Context, list []view.Merged, to *rollups.Builder) error {
+	var byPart [rollups.Parts][]view.Merged
+	for _, m := range list {
+		number := 0
+		if slices.ContainsFunc(m.Parts, func(p *snapshot.Part) bool { return p.OutOfWindow }) {
+			number = 1
+		}
+		byPart[number] = append(byPart[number], m)
+	}
+	for number, list := range byPart {
+		batches, err := s.set.BatchesOf(ctx, list)
+		for n := 0; n < len(batches) && err == nil; n++ {
+			err = to.AddOperations(ctx, number, batches[n], storage.FullBitmap(batches[n].Rows()))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func hasRemoved(batch []fragment) bool {

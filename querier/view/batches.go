@@ -164,7 +164,7 @@ func (v View) mark(ctx context.Context, b *Batch, t *storage.TraceRows, among []
 		} else if here && duplicates != nil {
 			from, to := int(t.First[at]), int(t.First[at+1])
 			n := duplicates.CountRange(from, to)
-			if here = n < to-from; here && n > 0 {
+			if here = n == 0 || n < to-from && s.unit != Values; here && n > 0 {
 				b.Except = duplicates
 			}
 		}

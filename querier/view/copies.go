@@ -16,12 +16,14 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // If the copies of a span differ and lie in several sources, the span that counts is in none of them (see
 // trace.MergeCopies). A pass over Spans hides all such copies, and gets the merged spans from EachMerged. A query on
 // whole traces joins their traces, whatever the fragments contain, because the merged span may match where no copy does.
+// The outdated rows of a block of 0.6.0 or earlier are treated in the same way.
 
 // findCopies compares some sources with all others of the pass. Queriers that share a query by block cannot hide each
 // other's rows, so differing copies end such a query.
@@ -38,11 +40,55 @@ func (s *Set) findCopies(ctx context.Context, sources []int32) error {
 // differingRows returns the differing copies that a source hides in the pass.
 func (s *Set) differingRows(source int32) (rows []dedup.Found) {
 	for _, d := range s.duplicates.Differing()[source] {
-		if own := d.DifferingRows(source, s.unit == StoredSpans); own.Len() > 0 {
+		if own := d.DifferingRows(source); own.Len() > 0 {
 			rows = append(rows, own)
 		}
 	}
 	return rows
+}
+
+// isDuplicate reports whether an outdated row equals one of an earlier source. That one counts, unless it is hidden for
+// a reason of its own.
+func (s *Set) isDuplicate(source int32, row duplicates.Copy) bool {
+	return slices.ContainsFunc(s.duplicates.All()[source], func(d dedup.Found) bool {
+		return !s.Sources[d.Earlier.Source].Failed && d.Has(row.Place, row.Span)
+	})
+}
+
+// CopyRows returns, for each of the view's batches, the rows that a pass over Spans hides for merged spans, or nil. It
+// leaves out duplicates and deleted traces. The query must not be sharded.
+func (v View) CopyRows(ctx context.Context) ([]storage.Bitmap, error) {
+	s := v.set
+	o, err := s.Open(ctx, v.Source)
+	if err != nil || !v.HasMergedSpans() {
+		return nil, err
+	}
+	rows, err := s.duplicates.Rows(ctx, o, s.differingRows(v.Source))
+	if err != nil {
+		return nil, err
+	}
+	equal, err := s.duplicates.Rows(ctx, o, s.duplicates.All()[v.Source])
+	if err != nil {
+		return nil, err
+	}
+	deleted, err := v.deletedIn(ctx, o.Batches)
+	for n := 0; n < len(rows) && err == nil; n++ {
+		var t *storage.TraceRows
+		if t, err = storage.TraceIDsOf(ctx, o.Batches[n]); err != nil || rows[n] == nil {
+			continue
+		}
+		hidden := storage.NewBitmap(o.Batches[n].Rows())
+		copy(hidden, equal[n])
+		for at := range t.IDs {
+			if s.hides(t.IDs, at, deleted[n]) {
+				hidden.SetRange(int(t.First[at]), int(t.First[at+1]))
+			}
+		}
+		for w := range hidden {
+			rows[n][w] &^= hidden[w]
+		}
+	}
+	return rows, err
 }
 
 // HasMergedSpans reports whether the view's source hides spans that EachMerged adds.
@@ -51,8 +97,9 @@ func (v View) HasMergedSpans() bool { return v.set.prepared[v.Source].merged }
 // Merged is the merged spans of one trace.
 type Merged struct {
 	ID     trace.ID
-	OTLP   []byte // TracesData; do not write
-	Weight uint32 // see View.Weight
+	OTLP   []byte           // TracesData; do not write
+	Weight uint32           // see View.Weight
+	Parts  []*snapshot.Part // those that have the copies
 }
 
 // MergedStep is what explain calls merging the copies that lie in several sources.
@@ -110,7 +157,7 @@ func (s *Set) copiedTraces(ctx context.Context) ([]*copiedTrace, error) {
 		for _, found := range list {
 			part := found.PartIn(source)
 			for _, d := range found.Differing() {
-				if !s.Shard.Has(&d.Trace) || s.leftOutOf(source).traces[d.Trace] {
+				if !s.Shard.Has(&d.Trace) || s.leftOutOf(source).traces[d.Trace] || found.IsOutdated() && s.isDuplicate(source, d.Later) {
 					continue
 				}
 				t := cmp.Or(byID[d.Trace], &copiedTrace{id: d.Trace})
@@ -142,7 +189,7 @@ func (s *Set) merge(ctx context.Context, list []*copiedTrace) (out []Merged, err
 	wanted := map[int32][]trace.ID{}
 	for _, t := range list {
 		if otlp, ok := cachedMerged.Get(s.Cache, keyOf(t)); ok {
-			out = append(out, Merged{t.id, otlp, t.weight})
+			out = append(out, Merged{t.id, otlp, t.weight, t.parts})
 			continue
 		}
 		unknown = append(unknown, t)
@@ -155,7 +202,7 @@ func (s *Set) merge(ctx context.Context, list []*copiedTrace) (out []Merged, err
 		return nil, err
 	}
 	for _, t := range unknown {
-		otlp, err := t.mergedSpans(ctx, fragments[t.id])
+		otlp, err := spansWithKeys(ctx, fragments[t.id], t.keys)
 		if err != nil {
 			return nil, err
 		}
@@ -165,7 +212,7 @@ func (s *Set) merge(ctx context.Context, list []*copiedTrace) (out []Merged, err
 		if !slices.ContainsFunc(t.parts, func(p *snapshot.Part) bool { return s.Sources[p.Source].Failed }) {
 			cachedMerged.Put(s.Cache, keyOf(t), otlp)
 		}
-		out = append(out, Merged{t.id, otlp, t.weight})
+		out = append(out, Merged{t.id, otlp, t.weight, t.parts})
 	}
 	return out, nil
 }
@@ -187,16 +234,16 @@ func (s *Set) readUndeleted(ctx context.Context, wanted map[int32][]trace.ID) (m
 	return s.readSpans(ctx, wanted)
 }
 
-// mergedSpans returns the spans with the trace's keys, as OTLP.
-func (t *copiedTrace) mergedSpans(ctx context.Context, fragments [][]byte) ([]byte, error) {
+// spansWithKeys returns some spans of a trace as OTLP. It sorts their keys.
+func spansWithKeys(ctx context.Context, fragments [][]byte, keys []trace.SpanKey) ([]byte, error) {
 	whole, err := trace.AssembleFor(ctx, fragments...)
 	if whole == nil {
 		return nil, err
 	}
-	slices.Sort(t.keys)
+	slices.Sort(keys)
 	keep := make([]bool, len(whole.Spans))
 	for i := range keep {
-		_, keep[i] = slices.BinarySearch(t.keys, whole.Key(&whole.Spans[i]))
+		_, keep[i] = slices.BinarySearch(keys, whole.Key(&whole.Spans[i]))
 	}
 	return whole.Only(keep).Wire(), nil
 }
@@ -215,10 +262,10 @@ func (s *Set) BatchesOf(ctx context.Context, list []Merged) ([]storage.Batch, er
 	return s.reader.Batches(batches), err
 }
 
-// TracesWithCopies returns, for each of some sources that a pass over Traces has prepared, its traces with spans of
-// which another source has a differing copy.
+// TracesWithCopies returns, for each of some sources that a pass over Traces or Values has prepared, its traces with
+// outdated rows, or with spans of which another source has a differing copy.
 func (s *Set) TracesWithCopies(ctx context.Context, sources []int32) ([][]split.Trace, error) {
-	if s.unit != Traces {
+	if s.unit != Traces && s.unit != Values {
 		return make([][]split.Trace, len(sources)), nil
 	}
 	return s.locateCopies(ctx, s.duplicates, sources)
@@ -249,6 +296,9 @@ func (s *Set) FindTracesWithCopies(ctx context.Context, sources, others []int32)
 			return nil, err
 		}
 	}
+	if err := f.FindOutdated(ctx, sources); err != nil {
+		return nil, err
+	}
 	return s.locateCopies(ctx, f, sources)
 }
 
@@ -259,12 +309,12 @@ func (s *Set) locateCopies(ctx context.Context, f *dedup.Finder, sources []int32
 		var ids []trace.ID
 		for _, found := range f.Differing()[with[k]] {
 			for _, d := range found.Differing() {
-				if !s.leftOutOf(with[k]).traces[d.Trace] {
+				if s.Shard.Has(&d.Trace) && !s.leftOutOf(with[k]).traces[d.Trace] {
 					ids = append(ids, d.Trace)
 				}
 			}
 		}
-		slices.SortFunc(ids, func(a, b trace.ID) int { return bytes.Compare(a[:], b[:]) })
+		slices.SortFunc(ids, compareIDs)
 		ids, err := withoutHidden(ctx, s.View(with[k]), slices.Compact(ids), func(id *trace.ID) trace.ID { return *id })
 		if err != nil {
 			return err

@@ -77,6 +77,16 @@ func (s *Set) joinByColumn(ctx context.Context, list []split.Trace, how *Joining
 	if err != nil {
 		return nil, err
 	}
+	kept := 0
+	for k := range list {
+		if s.IsOutdated(&list[k].ID) {
+			rest = append(rest, list[k])
+		} else {
+			list[kept], fragments[kept] = list[k], fragments[k]
+			kept++
+		}
+	}
+	list = list[:kept]
 	g, ctx := errgroup.WithContext(ctx)
 	cpus := runtime.GOMAXPROCS(0)
 	g.SetLimit(cpus)

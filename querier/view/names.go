@@ -102,7 +102,7 @@ func (v View) OperationsWithin(ctx context.Context, t storage.TimeRange, l Listi
 // RecentOperations lists the operations of all live spans, and of the spans in blocks that started
 // at most lookback before the newest span, or at any time if lookback is 0. The result does not depend on how blocks
 // were cut.
-func (s *Set) RecentOperations(ctx context.Context, lookback time.Duration, l Listing, add AddOperation) error {
+func (s *Set) RecentOperations(ctx context.Context, lookback time.Duration, l Listing, add AddOperation) (err error) {
 	newest := s.NewestLive()
 	for _, e := range s.Entries() {
 		newest = max(newest, e.Normal.MaxStart)
@@ -121,9 +121,15 @@ func (s *Set) RecentOperations(ctx context.Context, lookback time.Duration, l Li
 	if err := s.findDeleted(ctx, s.Owned(s.All())); err != nil {
 		return err
 	}
+	sources := s.All()
+	if l.Names { // all copies have one service
+		if sources, err = s.listCopiedOperations(ctx, l, add); err != nil {
+			return err
+		}
+	}
 	var mu sync.Mutex
-	sources := s.Owned(s.Working(s.All()))
-	err := s.Read(ctx, sources, func(ctx context.Context, k int, _ storage.Source) error {
+	sources = s.Owned(s.Working(sources))
+	err = s.Read(ctx, sources, func(ctx context.Context, k int, _ storage.Source) error {
 		v, from := s.View(sources[k]), uint64(0)
 		if e := v.source().Entry; e != nil && e.Normal.Traces > 0 && e.Normal.MinStart < since {
 			from = since
@@ -152,10 +158,12 @@ var cachedOperations = cache.Kind[lastStarts]{Name: "operation_names", Size: fun
 }}
 
 // operationsSince lists the operations with a span that starts in the minute of since, or later. For a
-// block they are those of both parts.
+// block they are those of both parts, unless its namesIncludeCopies.
 func (v View) operationsSince(ctx context.Context, since uint64, l Listing, add AddOperation) error {
-	src := v.source().Handle
-	if !v.namesIncludeDeleted() {
+	src, scanned, hasCopies := v.source().Handle, v.scanOperations, v.namesIncludeCopies()
+	if hasCopies {
+		scanned = v.scanCountedOperations
+	} else if !v.namesIncludeDeleted() {
 		b, isBlock := src.(*block.Part)
 		if live, ok := src.(interface{ Services(func(string)) }); ok && !l.Names {
 			add = l.filter(add)
@@ -178,14 +186,14 @@ func (v View) operationsSince(ctx context.Context, since uint64, l Listing, add 
 		}
 	}
 	digest, cacheable := v.Digest()
-	key := cache.Key{Tenant: v.set.Tenant, Query: cache.DigestOf(l.Names), Inputs: digest}
+	key := cache.Key{Tenant: v.set.Tenant, Query: cache.DigestOf([...]bool{l.Names, hasCopies}), Inputs: digest}
 	if l.Service != nil {
 		key.Query = cache.With(key.Query, *l.Service)
 	}
 	last, ok := cachedOperations.Get(v.set.Cache, key)
 	if !ok {
 		last = lastStarts{}
-		err := v.scanOperations(ctx, l, func(op operation, start uint64) {
+		err := scanned(ctx, l, func(op operation, start uint64) {
 			before, known := last[op]
 			switch {
 			case !known && len(last) == maxLastStarts:

@@ -33,6 +33,9 @@ func (s *Set) prepareTraces(ctx context.Context, sources []int32) error {
 	if err := s.Split.Find(ctx, s.InPass()); err != nil {
 		return err
 	}
+	if err := s.FindOutdated(ctx, sources); err != nil {
+		return err
+	}
 	if !slices.ContainsFunc(sources, func(i int32) bool { return s.Split.Digest(i) != cache.Digest{} }) {
 		return nil
 	}
@@ -56,7 +59,8 @@ func (s *Set) addRepeated() {
 	}
 	for i, list := range s.duplicates.All() {
 		for _, d := range list[r.seen[i]:] {
-			if s.Sources[d.Earlier.Source].Failed || len(r.traces)+d.Len() > maxRepeatedTraces {
+			mayNeedJoin := s.MayBeOutdated(i) || s.MayBeOutdated(d.Earlier.Source)
+			if mayNeedJoin || s.Sources[d.Earlier.Source].Failed || len(r.traces)+d.Len() > maxRepeatedTraces {
 				continue
 			}
 			for t := range d.Each {

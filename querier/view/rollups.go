@@ -18,7 +18,10 @@ func (v View) Rollups() (r plan.Rollups) {
 	_, isBlock := v.source().BlockKey()
 	intact := s.reader == nil && !v.namesIncludeDeleted()
 	if intact {
-		r |= plan.AttributeNames | plan.OperationNames
+		r |= plan.AttributeNames
+	}
+	if intact && !v.namesIncludeCopies() {
+		r |= plan.OperationNames
 	}
 	if isBlock && v.isUndivided() {
 		if r |= plan.Operations; s.reader == nil {

@@ -6,7 +6,8 @@
 //   - its trace belongs to another shard of the query,
 //   - a tombstone has deleted its trace,
 //   - it is a duplicate of a span that an earlier source counts, or
-//   - another source has a differing copy of it, so that the merged span counts (copies.go).
+//   - another source has a differing copy of it, or it is an outdated row of an earlier release, so that the merged
+//     span counts (copies.go).
 //
 // For a namespace-restricted user, the spans of other namespaces count but are redacted. For all users, a
 // tombstone may redact an attribute.
@@ -46,9 +47,9 @@ const (
 	// Traces means that the query evaluates whole traces. Split traces are left out where they
 	// lie, and the query has them joined.
 	Traces
-	// StoredSpans is Spans for a caller that can use only stored rows. Of differing copies, the one that
-	// ends last counts as it is.
-	StoredSpans
+	// Values is Fragments for a query that lists the values of spans. Traces with differing copies are left out
+	// where those lie, and the query has the TracesWithCopies joined.
+	Values
 )
 
 // Set is the views of all sources of a query. One goroutine owns it. The methods of View are safe
@@ -68,6 +69,7 @@ type Set struct {
 
 	unit       Unit
 	pass       []int32 // its sources
+	compared   []int32 // those among which it looks for copies
 	duplicates *dedup.Finder
 	prepared   map[int32]prepared
 	repeated   repeatedTraces
@@ -76,7 +78,7 @@ type Set struct {
 
 // prepared is what Prepare has decided for a source.
 type prepared struct {
-	duplicates []dedup.Found // for Spans
+	duplicates []dedup.Found // for Spans and Values
 	merged     bool          // some of them are differing copies
 	traces     cache.Digest  // for Traces: which of its traces are split or hidden
 }
@@ -106,7 +108,11 @@ func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer fu
 // Begin starts a pass over some sources, and forgets what an earlier pass has decided. A span that
 // several of these sources have counts in the earliest.
 func (s *Set) Begin(unit Unit, sources []int32) {
-	s.unit, s.pass, s.duplicates = unit, sources, dedup.NewFinder(s.Snapshot, sources, &s.redactions)
+	s.unit, s.pass, s.compared = unit, sources, sources
+	if unit == Values {
+		s.compared = s.newestOf(sources, maxListsCompare)
+	}
+	s.duplicates = dedup.NewFinder(s.Snapshot, s.compared, &s.redactions)
 	s.prepared, s.repeated, s.reliedOn = map[int32]prepared{}, repeatedTraces{}, map[int32]bool{}
 }
 
@@ -123,7 +129,9 @@ func (s *Set) Prepare(ctx context.Context, sources []int32) error {
 		return err
 	}
 	switch s.unit {
-	case Spans, StoredSpans:
+	case Values:
+		return s.prepareValues(ctx, sources)
+	case Spans:
 		return s.prepareSpans(ctx, sources)
 	case Traces:
 		return s.prepareTraces(ctx, sources)

@@ -13,7 +13,6 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -84,7 +83,7 @@ func (s *Set) EachOwner(ctx context.Context, what, step string, all *split.Owner
 			ownerOf, sources := all.Traces(owners)
 			traces, err := s.TracesIn(ctx, sources, func(id *trace.ID) bool { _, ok := ownerOf(id); return ok })
 			if err == nil {
-				err = do(ctx, owners, slices.DeleteFunc(traces, func(t split.Trace) bool { return !t.IsSplit() }), ownerOf, complete)
+				err = do(ctx, owners, slices.DeleteFunc(traces, func(t split.Trace) bool { return len(t.Fragments()) < 2 }), ownerOf, complete)
 			}
 			return cmp.Or(err, s.CheckReadLimit(0, 0))
 		})
@@ -165,7 +164,7 @@ func (s *Set) KnownRoots(ctx context.Context, list []split.Trace, yield func(tra
 	}
 	check := storage.NewCancelCheck(ctx)
 	for k := 0; k < len(list) && err == nil; k++ {
-		if err = check.Step(1); differ[k] {
+		if err = check.Step(1); differ[k] || s.IsOutdated(&list[k].ID) {
 			unclear = append(unclear, list[k])
 		} else {
 			yield(list[k].ID, roots[k])
@@ -194,34 +193,4 @@ func rootsIn(ctx context.Context, src storage.Source, ordinals []uint32) ([]comp
 		out[i] = compare.Root{Name: sums[i].RootName, Service: sums[i].RootService, Exists: sums[i].HasRoot}
 	}
 	return out, err
-}
-
-// CountedElsewhere returns, for each batch of a part's view, the rows that another part counts,
-// or nil. It looks only at the given traces. It is for a pass over Fragments that must see a few
-// spans only once. It needs AllParts.
-func (s *Set) CountedElsewhere(ctx context.Context, p *snapshot.Part, traces []trace.ID) (rows []storage.Bitmap, err error) {
-	wanted := map[uint64]bool{}
-	for i := range traces {
-		if hash := traceindex.Hash(&traces[i]); s.Split.Has(hash) {
-			wanted[hash] = true
-		}
-	}
-	if len(wanted) == 0 {
-		return nil, nil
-	}
-	found, err := s.duplicates.InTraces(ctx, p, wanted)
-	if found = s.toHide(found); err != nil || len(found) == 0 {
-		return nil, err
-	}
-	err = s.ReadOne(ctx, p.Source, func(ctx context.Context, _ storage.Source) error {
-		o, err := s.OpenAsStep(ctx, p.Source)
-		if err == nil {
-			rows, err = s.duplicates.Rows(ctx, o, found)
-		}
-		return err
-	})
-	if p.Live() && rows != nil {
-		rows = rows[p.Batch:][:1]
-	}
-	return rows, err
 }

@@ -137,7 +137,7 @@ func (s *Set) summarizeSplit(ctx context.Context, list []split.Trace, ks []int, 
 	var ambiguous []int
 	for n, k := range ks {
 		var ok bool
-		if out[k], ok = storage.SummarizeOutlines(list[k].ID, outlines[n]); !ok {
+		if out[k], ok = storage.SummarizeOutlines(list[k].ID, outlines[n]); !ok || s.IsOutdated(&list[k].ID) {
 			ambiguous = append(ambiguous, k)
 		}
 	}

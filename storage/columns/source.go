@@ -107,10 +107,22 @@ func (p *Part) Locate(_ context.Context, ids []trace.ID) ([]storage.Location, er
 
 // Operations implements storage.Source. Each part reports the operations of the whole Set, because the
 // other part is not queried if it has no spans.
-func (p *Part) Operations(_ context.Context, add func(service, name string, kind uint8)) error {
-	s := p.s.freeze()
-	for i := range uint32(s.NumOps()) {
-		op := s.Op(i)
+func (p *Part) Operations(ctx context.Context, add func(service, name string, kind uint8)) error {
+	var s *Set
+	if err := p.s.readSettled(ctx, func() { s = p.s.freezeLocked() }); err != nil {
+		return err
+	}
+	counted := storage.FullBitmap(s.NumOps())
+	if s.replaced != nil { // only copies that do not count may have an operation
+		clear(counted)
+		for r := range s.nrows {
+			if !s.replaced.has(r) {
+				counted.Set(int(s.Row(r).Op))
+			}
+		}
+	}
+	for i := range counted.Each {
+		op := s.Op(uint32(i))
 		add(op.Service, op.Name, uint8(op.Kind))
 	}
 	return nil

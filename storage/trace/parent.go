@@ -8,12 +8,15 @@ import (
 
 // A span's parent ID is its parent_span_id. Spans from OpenTracing may have none, and name their parent in a link
 // instead. Their parent ID is the span ID of the first link into their own trace that has this attribute.
-const refTypeKey, childOf = "opentracing.ref_type", "child_of"
+const (
+	RefTypeKey = "opentracing.ref_type"
+	ChildOf    = "child_of"
+)
 
 // IsChildOf reports whether a link is a child_of reference of OpenTracing.
 func IsChildOf(l ptrace.SpanLink) bool {
-	v, ok := l.Attributes().Get(refTypeKey)
-	return ok && v.Str() == childOf
+	v, ok := l.Attributes().Get(RefTypeKey)
+	return ok && v.Str() == ChildOf
 }
 
 // ParentOf returns the parent ID of a decoded span, as in Span.Parent.
@@ -47,10 +50,10 @@ func LinkedParent(own ID, fields []byte) (parent SpanID) {
 // isChildOf is IsChildOf for a link on the wire.
 func isChildOf(link []byte) (yes bool) {
 	eachKeyValue(link, 4, func(key, value []byte) bool {
-		if string(key) != refTypeKey {
+		if string(key) != RefTypeKey {
 			return true
 		}
-		yes = string(textOf(value)) == childOf
+		yes = string(textOf(value)) == ChildOf
 		return false
 	})
 	return yes

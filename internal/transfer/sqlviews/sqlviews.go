@@ -6,6 +6,7 @@
 // They therefore contain no trace ID and no attribute value.
 //
 //	marks.go      the rows that are hidden or redacted
+//	merged.go     the spans that are made of several rows
 //	groups.go     the blocks that can be read together, and their attribute columns
 //	location.go   where DuckDB finds the files
 //	views.sql     the statements
@@ -13,6 +14,7 @@ package sqlviews
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
@@ -58,6 +60,7 @@ type script struct {
 	Blocks        []scriptBlock
 	Groups        []*group
 	Marks         marks
+	Merged        []mergedSpan
 	Range         string
 	// WeightValue is the value of the tenant's weight attribute, or empty if it has none.
 	WeightValue string
@@ -80,20 +83,25 @@ func Write(ctx context.Context, w io.Writer, r *offline.Reader, o Options) (sum 
 	s := &script{Setup: o.Location.setup, Range: rangeCondition(within), Header: fmt.Sprintf("tenant %s, manifest version %d", r.Tenant, r.Manifest.Version)}
 	s.useWeightAttribute(ctx, r.Rules)
 	s.ServiceWeight = serviceWeight(r.Rules)
+	copies := copiesBySpan{}
 	err = r.Blocks(ctx, within, func(b *offline.Block) error {
 		counted := uint64(b.Counted.Count())
-		if counted == 0 {
+		if counted == 0 && len(b.Copies) == 0 {
 			return nil
 		}
 		number := len(s.Blocks)
 		s.Blocks = append(s.Blocks, scriptBlock{number, b.Entry})
 		s.Groups = addToGroup(s.Groups, o.Location.file(backend.BlockPrefix(r.Tenant, b.ID)+block.DataObject), b.Columns)
 		sum.Blocks, sum.Hidden = sum.Blocks+1, sum.Hidden+b.Rows()-counted
-		return s.Marks.add(number, b)
+		return cmp.Or(s.Marks.add(number, b), copies.add(number, b))
 	})
+	if err == nil {
+		s.Merged, err = copies.merge()
+	}
 	if err != nil {
 		return sum, err
 	}
+	sum.Hidden -= uint64(len(s.Merged))
 	t, err := template.New("views.sql").Parse(viewsSQL)
 	if err != nil {
 		return sum, err
@@ -143,7 +151,7 @@ func rangeCondition(t storage.TimeRange) string {
 func (s *script) useWeightAttribute(ctx context.Context, rules *derived.Rules) {
 	var values []string
 	for _, f := range rules.WeightFields() {
-		pointer := literal("/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(f.Key))
+		pointer := literal("/" + pointerEscapes.Replace(f.Key))
 		switch f.Of {
 		case storage.OfSpan:
 			values = append(values, "json_extract_string(attributes, "+pointer+")")

@@ -13,7 +13,7 @@ INSERT INTO clew_blocks VALUES
 {{- end}};
 {{- end}}
 
--- Bitmaps of rows. Mark 0 has duplicates and deleted spans, and each other mark a redacted attribute.
+-- Bitmaps of rows. Mark 0 has duplicates, differing copies and deleted spans, and each other mark a redacted attribute.
 CREATE OR REPLACE TABLE clew_marks (mark INTEGER, block INTEGER, word BIGINT, bits UBIGINT);
 {{- with .Marks.Sets}}
 INSERT INTO clew_marks
@@ -25,6 +25,21 @@ FROM (SELECT mark, block, string_split(unnest(string_split(runs, ' ')), ':') AS 
 ) sets(mark, block, runs));
 {{- end}}
 
+{{with .Merged -}}
+-- Each merged span is one of its copies, and a JSON object with the fields in which it differs from that. The object is
+-- made of pieces: a text, and the block, the row and the path of a value that follows it.
+CREATE OR REPLACE TABLE clew_pieces AS
+SELECT own_block::INTEGER AS own_block, own_row::BIGINT AS own_row, place, piece->>0 AS text,
+  (piece->>1)::INTEGER AS block, (piece->>2)::BIGINT AS row_number, piece->>3 AS path
+FROM (SELECT own_block, own_row, unnest(pieces::JSON::JSON[]) AS piece, generate_subscripts(pieces::JSON::JSON[], 1) AS place FROM (VALUES
+{{- range $i, $m := .}}{{if $i}},{{end}}
+  ({{$m.Block}}, {{$m.Row}}, {{$m.Pieces}})
+{{- end}}
+) merged(own_block, own_row, pieces));
+CREATE OR REPLACE MACRO clew_merged(patch, path, own) AS
+  CASE WHEN json_exists(patch, path) THEN json_extract_string(patch, path) ELSE own::VARCHAR END;
+
+{{end -}}
 CREATE OR REPLACE MACRO clew_double(x) AS
   CASE WHEN isnan(x) THEN '"NaN"' WHEN NOT isinf(x) THEN x::VARCHAR WHEN x > 0 THEN '"Infinity"' WHEN x < 0 THEN '"-Infinity"' END;
 -- DuckDB 1.5 cuts a time to microseconds when it reads it. DuckDB 2.0 keeps the nanoseconds, and its cast rounds.
@@ -78,14 +93,45 @@ WITH marked AS (
   SELECT block, scope_id, any_value(scope_json->>'name') AS scope_name, any_value(scope_json->>'version') AS scope_version,
     any_value(clew_attributes(scope_json)) AS scope_attributes
   FROM clew_rows WHERE scope_json IS NOT NULL GROUP BY block, scope_id
-), counted AS (
+), stored AS NOT MATERIALIZED (
   SELECT * EXCLUDE (resource_json, scope_json) REPLACE (
     lower(hex(trace_id)) AS trace_id, lower(hex(span_id)) AS span_id,
     {{.Marks.Redact "span" "attributes::JSON"}} AS attributes,
     {{.Marks.Redact "resource" "resource"}} AS resource,
     {{.Marks.Redact "scope" "scope_attributes"}} AS scope_attributes)
   FROM marked LEFT JOIN resources USING (block, resource_id) LEFT JOIN scopes USING (block, scope_id)
-  WHERE true{{range .Marks.InUse}}{{if eq . 0}} AND NOT marked_0{{end}}{{end}}{{with .Range}} AND {{.}}{{end}}
+),
+{{- if .Merged}} copies AS MATERIALIZED (
+  SELECT *, json_object('name', name, 'duration_ns', duration_ns, 'status_code', status_code, 'status_message', status_message,
+    'weight', weight, 'attributes', attributes, 'resource', resource, 'scope_name', scope_name, 'scope_version', scope_version,
+    'scope_attributes', scope_attributes, 'events', events_json::JSON, 'links', links_json::JSON) AS fields
+  FROM stored SEMI JOIN clew_pieces USING (block, row_number)
+), patches AS (
+  SELECT own_block AS block, own_row AS row_number,
+{{- range .Marks.InUse}} bool_or(marked_{{.}}) AS any_marked_{{.}},{{end}}
+    string_agg(text || coalesce(json_extract(fields, path)::VARCHAR, ''), '' ORDER BY place) AS patch
+  FROM clew_pieces JOIN copies USING (block, row_number) GROUP BY own_block, own_row
+), merged AS (
+  SELECT copies.* EXCLUDE (fields) REPLACE (
+{{- range .Marks.InUse}} any_marked_{{.}} AS marked_{{.}},{{end}}
+    coalesce(unhex(patch->>'parent'), parent_span_id) AS parent_span_id,
+    clew_merged(patch, '/name', name) AS name,
+    clew_merged(patch, '/duration_ns', duration_ns)::BIGINT AS duration_ns,
+    clew_merged(patch, '/status_code', status_code)::INTEGER AS status_code,
+    clew_merged(patch, '/status_message', status_message) AS status_message,
+    clew_merged(patch, '/weight', weight)::DOUBLE AS weight,
+    clew_merged(patch, '/attributes', attributes)::JSON AS attributes,
+    clew_merged(patch, '/resource', resource)::JSON AS resource,
+    clew_merged(patch, '/scope_name', scope_name) AS scope_name,
+    clew_merged(patch, '/scope_version', scope_version) AS scope_version,
+    clew_merged(patch, '/scope_attributes', scope_attributes)::JSON AS scope_attributes,
+    clew_merged(patch, '/events', events_json) AS events_json,
+    clew_merged(patch, '/links', links_json) AS links_json)
+  FROM copies JOIN patches USING (block, row_number)
+),
+{{- end}} counted AS (
+  FROM (FROM stored{{range .Marks.InUse}}{{if eq . 0}} WHERE NOT marked_0{{end}}{{end}}{{if .Merged}} UNION ALL BY NAME FROM merged{{end}})
+  {{- with .Range}} WHERE {{.}}{{end}}
 )
 {{- if .WeightValue}}
 SELECT * REPLACE (retention_weight * coalesce(weight,

@@ -75,8 +75,8 @@ func runCases(t *testing.T, seed uint64, rounds int, places []Place, limit func(
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		set, asked := RandomSet(rng), newRequests(rng)
 		sees := limit(rng, set)
-		if round%2 == 1 { // the lists of tags also have the values of copies that lie in other sources than the last
-			set, asked.values = WithCopies(rng, set), nil
+		if round%2 == 1 {
+			set = WithCopies(rng, set)
 		}
 		for _, place := range places {
 			c := &caseOf{place: place, seed: rng.Uint64(), sees: sees}

@@ -146,9 +146,9 @@ func (c *Comparison) confirm(ctx context.Context) error {
 		return nil
 	}
 	defer func() { c.originals, c.candidates = c.originals[:0], list[:0] }()
-	others, err := c.markEqual(ctx)
+	err := c.markEqual(ctx)
 	if err == nil {
-		err = c.markDiffering(ctx, others)
+		err = c.markDiffering(ctx)
 	}
 	if err != nil {
 		return err

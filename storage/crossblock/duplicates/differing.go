@@ -16,10 +16,9 @@ type Differing struct {
 	Trace          trace.ID
 	Key            trace.SpanKey
 	Earlier, Later Copy
-	LaterEndsLast  bool // false if they end together
 }
 
-const differingBytes = 48
+const differingBytes = 40
 
 // Copy is where a source has a span: the index of its trace, and its own index within the trace.
 type Copy struct{ Place, Span uint32 }
@@ -34,28 +33,17 @@ func (c *Copies) Differing() []Differing {
 
 // DifferingIn returns the differing copies that one of the two sources has, as if they were its duplicates.
 func (c *Copies) DifferingIn(later bool) *Copies {
-	return copiesOf(c.Differing(), later, func(*Differing) bool { return true })
-}
-
-// LosersIn is DifferingIn for the copies that end first. Of two that end together, that is the later source's.
-func (c *Copies) LosersIn(later bool) *Copies {
-	return copiesOf(c.Differing(), later, func(d *Differing) bool { return d.LaterEndsLast != later })
-}
-
-func copiesOf(list []Differing, later bool, wanted func(*Differing) bool) *Copies {
 	type row struct {
 		Copy
 		hash uint64
 	}
 	var rows []row
-	for i := range list {
-		d, own := &list[i], list[i].Earlier
+	for _, d := range c.Differing() {
+		own := d.Earlier
 		if later {
 			own = d.Later
 		}
-		if wanted(d) {
-			rows = append(rows, row{own, traceindex.Hash(&d.Trace)})
-		}
+		rows = append(rows, row{own, traceindex.Hash(&d.Trace)})
 	}
 	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.Place, b.Place), cmp.Compare(a.Span, b.Span)) })
 	out := new(Copies)
@@ -69,11 +57,19 @@ func copiesOf(list []Differing, later bool, wanted func(*Differing) bool) *Copie
 	return out
 }
 
-// markDiffering finds the copies that the candidates without an equal have among some originals.
-func (c *Comparison) markDiffering(ctx context.Context, originals []span) error {
-	if len(originals) == 0 || !slices.ContainsFunc(c.candidates, func(p candidate) bool { return !p.equal }) {
+// markDiffering finds the copies that the candidates without an equal have among the originals. In a block of 0.6.0 or
+// earlier, that may be one which another candidate equals.
+func (c *Comparison) markDiffering(ctx context.Context) error {
+	unequal := map[span]bool{} // by ID and start
+	for _, p := range c.candidates {
+		if !p.equal {
+			unequal[span{id: p.id, start: p.start}] = true
+		}
+	}
+	if len(unequal) == 0 {
 		return nil
 	}
+	originals := slices.DeleteFunc(slices.Clone(c.originals), func(o span) bool { return !unequal[span{id: o.id, start: o.start}] })
 	earlier, later, err := c.identifyRest(ctx, trace.SameSpan, originals)
 	if err != nil {
 		return err
@@ -90,11 +86,10 @@ func (c *Comparison) markDiffering(ctx context.Context, originals []span) error 
 		if p.equal {
 			continue
 		}
-		key, duration := trace.KeyAndDuration(later.of(p.span))
+		key, _ := trace.KeyAndDuration(later.of(p.span))
 		a, b := c.Earlier.fragment(p.Earlier), c.Later.fragment(p.Later)
 		for _, o := range byKey[key] {
-			_, other := trace.KeyAndDuration(earlier.of(o))
-			p.differs = append(p.differs, Differing{Key: key, Earlier: Copy{Span: o.row - a.from}, Later: Copy{Span: p.row - b.from}, LaterEndsLast: duration > other})
+			p.differs = append(p.differs, Differing{Key: key, Earlier: Copy{Span: o.row - a.from}, Later: Copy{Span: p.row - b.from}})
 		}
 		if found += len(p.differs); len(p.differs) > 1 {
 			byKey[key] = byKey[key][:1] // each copy is listed once, and not each pair of them

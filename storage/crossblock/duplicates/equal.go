@@ -13,13 +13,13 @@ import (
 
 // markEqual marks the candidates that equal one of the originals. Nearly all duplicates are
 // byte-identical, so only the remaining candidates are read again and compared by meaning. A source has no
-// duplicates within itself, so each original matches at most one candidate. It returns the other originals.
-func (c *Comparison) markEqual(ctx context.Context) (originals []span, err error) {
-	originals = c.originals
+// duplicates within itself, so each original matches at most one candidate.
+func (c *Comparison) markEqual(ctx context.Context) error {
+	originals := c.originals
 	for _, by := range []trace.Likeness{trace.SameBytes, trace.SameMeaning} {
 		a, b, err := c.identifyRest(ctx, by, originals)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		alone := make(map[[32]byte]span, len(originals))
 		for _, p := range originals {
@@ -36,7 +36,7 @@ func (c *Comparison) markEqual(ctx context.Context) (originals []span, err error
 			break
 		}
 	}
-	return originals, nil
+	return nil
 }
 
 // identifyRest reads the identities of some originals, and of the candidates that equal none so far.

@@ -161,7 +161,7 @@ func TestEqualSpans(t *testing.T) {
 		t.Errorf("traces with duplicates: %v, want %v", got, want)
 	}
 	for _, d := range found.Differing() {
-		if n := d.Trace[1]; cases[n].equal || d.LaterEndsLast || d.Earlier.Place != uint32(n) {
+		if n := d.Trace[1]; cases[n].equal || d.Earlier.Place != uint32(n) {
 			t.Errorf("differing: %+v", d)
 		}
 	}

@@ -1,7 +1,6 @@
 package rollupstest
 
 import (
-	"bytes"
 	"math/rand/v2"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -11,24 +10,17 @@ import (
 // WithCopies returns the result of RandomSpans with further copies of some of spans[from:to], a few places before them.
 // Some are what a sender reports when a span starts. Others add values to the span, or overrule it by ending later.
 func WithCopies(rng *rand.Rand, spans [][]byte, from, to int) (out [][]byte) {
-	decoded, linked := make([]ptrace.Traces, len(spans)), map[pcommon.TraceID]bool{}
 	for i, b := range spans {
-		var err error
-		if decoded[i], err = new(ptrace.ProtoUnmarshaler).UnmarshalTraces(b); err != nil {
+		td, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(b)
+		if err != nil {
 			panic(err)
 		}
-		s := firstSpan(decoded[i])
-		for _, l := range s.Links().All() {
-			linked[l.TraceID()], linked[s.TraceID()] = true, true
-		}
-	}
-	for i, td := range decoded {
-		out = append(out, spans[i])
+		out = append(out, b)
 		s := firstSpan(td)
 		switch {
 		case i < from || i >= to || rng.IntN(5) > 0 || s.EndTimestamp() <= s.StartTimestamp():
 			continue
-		case linked[s.TraceID()] || bytes.Contains(spans[i], []byte("messaging.")) || rng.IntN(3) == 0: // links use the copy that ends last as it is
+		case rng.IntN(3) == 0:
 			s.SetEndTimestamp(pick(rng, 0, s.StartTimestamp()))
 			s.Status().SetCode(ptrace.StatusCodeUnset)
 		default:
@@ -37,9 +29,9 @@ func WithCopies(rng *rand.Rand, spans [][]byte, from, to int) (out [][]byte) {
 			s.Status().SetCode(ptrace.StatusCode(rng.IntN(3)))
 			s.Attributes().Clear()
 			s.Attributes().PutInt("http.response.status_code", pick[int64](rng, 200, 503))
+			s.Links().RemoveIf(func(ptrace.SpanLink) bool { return rng.IntN(2) == 0 })
 		}
-		b, err := new(ptrace.ProtoMarshaler).MarshalTraces(td)
-		if err != nil {
+		if b, err = new(ptrace.ProtoMarshaler).MarshalTraces(td); err != nil {
 			panic(err)
 		}
 		out = append(out, b)
