@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -15,9 +16,12 @@ import (
 type ClientSpan struct {
 	Trace  trace.ID
 	Parent trace.SpanID
-	// System is that of the database, or the provider of the model. Scope is the name of the instrumentation scope.
+	// System is the naming.SystemFamily of the database, or the provider of the model. Scope is the name of the instrumentation scope.
 	Service, System, Scope string
 	Start, End             uint64
+	// The rest is set only for databases. Above is 1 + the index of the parent, if that is one of the spans.
+	Above   int
+	IsError bool
 }
 
 // ParentNumbered returns a ClientSpan.Parent for a number that siblings share, such as TraceQL's nestedSetParent.
@@ -26,27 +30,27 @@ func ParentNumbered(n int64) (id trace.SpanID) {
 	return id
 }
 
-// maxOverlapping limits the earlier siblings that are compared with a span, and so the cost of many concurrent calls.
-const maxOverlapping = 256
+// maxOverlapping limits the siblings that are compared with a span, and so the cost of many concurrent calls.
+const maxOverlapping = 512
 
 // Repeats yields the indexes of each span that only repeats a call, and of the span that stands for that call.
 //
-// A library and the driver below it may both record a call, as siblings. A span is a repeat if it encloses in time a
+// A library and the driver below it may both record a call, as siblings. A span is a repeat if it encloses in time a shorter
 // sibling for the same system that has another scope, and is no repeat itself. If there are several, the one that ends
-// last stands for the call. That span takes the outcome of its repeat, unless it has another outcome than ok.
+// last stands for the call, or for an error the last error. That span takes the outcome of its repeat, unless it has another
+// outcome than ok. A mapper that has its driver below it is not compared with its siblings.
 func Repeats(spans []ClientSpan) iter.Seq2[int, int] {
 	return func(yield func(repeat, call int) bool) {
-		order := make([]int, len(spans))
-		for i := range order {
-			order[i] = i
-		}
+		order := withoutMappers(spans)
 		slices.SortFunc(order, func(a, b int) int { return spans[a].compare(&spans[b]) })
-		calls := order[:0] // the spans so far that are no repeats
-		for _, i := range order {
-			call := lastWithin(&spans[i], spans, calls[max(len(calls)-maxOverlapping, 0):])
-			if call < 0 {
-				calls = append(calls, i)
-			} else if !yield(i, call) {
+		shortestFirst := slices.Clone(order)
+		slices.SortFunc(shortestFirst, func(a, b int) int {
+			return cmp.Or(cmp.Compare(spans[a].End-spans[a].Start, spans[b].End-spans[b].Start), spans[a].compare(&spans[b]))
+		})
+		isCall := make([]bool, len(spans)) // false until a span has had its turn
+		for _, i := range shortestFirst {
+			call := lastWithin(&spans[i], spans, order, isCall)
+			if isCall[i] = call < 0; !isCall[i] && !yield(i, call) {
 				return
 			}
 		}
@@ -71,21 +75,69 @@ func NestedRepeats(spans []ClientSpan) iter.Seq2[int, int] {
 	}
 }
 
-// lastWithin returns the last of some sorted calls that outer repeats, or -1.
-func lastWithin(outer *ClientSpan, spans []ClientSpan, calls []int) int {
-	for _, i := range slices.Backward(calls) {
+// withoutMappers returns the indexes of the spans below which no other scope calls the same system.
+func withoutMappers(spans []ClientSpan) []int {
+	isMapper := make([]bool, len(spans))
+	for i := range spans {
+		inner := &spans[i]
+		for at := inner.Above - 1; at >= 0 && !isMapper[at]; at = spans[at].Above - 1 {
+			outer := &spans[at]
+			if outer.Service != inner.Service || outer.System != inner.System || at == inner.Above-1 && outer.Scope == inner.Scope {
+				break
+			}
+			isMapper[at] = true
+		}
+	}
+	indexes := make([]int, 0, len(spans))
+	for i := range spans {
+		if !isMapper[i] {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
+// lastWithin returns the call that outer repeats, or -1. order has the indexes of the spans by compare.
+func lastWithin(outer *ClientSpan, spans []ClientSpan, order []int, isCall []bool) int {
+	end, _ := slices.BinarySearchFunc(order, outer, func(i int, outer *ClientSpan) int {
+		if order := spans[i].compareFamilies(outer); order != 0 {
+			return order
+		}
+		if spans[i].End <= outer.latestEnd() {
+			return -1
+		}
+		return 1
+	})
+	last := -1
+	for _, i := range slices.Backward(order[max(end-maxOverlapping, 0):end]) {
 		inner := &spans[i]
 		if inner.End < outer.Start || inner.compareFamilies(outer) != 0 {
 			break
 		}
-		if inner.Start >= outer.Start && inner.Scope != outer.Scope {
+		switch {
+		case !isCall[i] || inner.Start < outer.Start || inner.Scope == outer.Scope:
+		case inner.IsError || !outer.IsError:
 			return i
+		case last < 0:
+			last = i
 		}
 	}
-	return -1
+	return last
 }
 
-// compare puts siblings for one system together, and a span after those that it encloses.
+// StartTolerance returns how many nanoseconds later than its times say a span may have run. JavaScript's SDK cuts the start to
+// milliseconds and adds the exact duration. So spans seem to overlap, and one can seem to end before another that it encloses.
+func StartTolerance(start uint64) uint64 {
+	const tick = uint64(time.Millisecond)
+	if start%tick != 0 {
+		return 0
+	}
+	return tick - 1
+}
+
+func (s *ClientSpan) latestEnd() uint64 { return max(s.End, s.End+StartTolerance(s.Start)) } // the sum may overflow
+
+// compare puts siblings for one system together, by their ends.
 func (s *ClientSpan) compare(o *ClientSpan) int {
 	if order := s.compareFamilies(o); order != 0 {
 		return order

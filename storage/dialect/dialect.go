@@ -76,7 +76,7 @@ func trait(name string) storage.Field { return storage.Field{Of: ofTrait, Key: n
 func IsTrait(f storage.Field) bool { return f.Of == ofTrait }
 
 // All has the rows. Do not modify it.
-var All = slices.Concat(java, python, rust, golang, javaScript, proxies, graphQL, jobQueues, anyLanguage)
+var All = slices.Concat(java, python, rust, golang, javaScript, orms, proxies, graphQL, jobQueues, anyLanguage)
 
 // Table has rows, by the fields that they give.
 type Table struct {

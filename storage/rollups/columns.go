@@ -51,7 +51,9 @@ type columns struct {
 	// remote is a direct-mapped cache of the addresses that are not local.
 	remote [64]numbering.Name
 
-	repeats repeatFinder
+	repeats    repeatFinder
+	scopes     numbering.Column // see scopeOf
+	statements []storage.Column // see statementOf
 }
 
 // computed has what package derived has computed for the spans of a batch.

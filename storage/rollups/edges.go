@@ -19,6 +19,7 @@ import (
 //	peers.go           the node that a span names, and what it does with messages
 //	edges.go           calls within a trace
 //	edges_nested.go    CLIENT spans within CLIENT spans, and retries
+//	edges_mappers.go   a mapper's span above those of its driver
 //	edges_repeats.go   siblings for one call to a database or a model
 //	edges_hops.go      parents that never arrive, and callees that a proxy has not reached
 //	outcomes.go        how a call has ended

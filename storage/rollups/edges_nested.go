@@ -26,6 +26,9 @@ type nestedCall struct {
 	peer     peer
 	encloses bool // inner spans may belong to it
 	answered bool
+	isMapper bool // the spans of its driver stand for it
+	// mapper is 1 + the index of the call to a database for which this one sends a statement.
+	mapper int32
 	// within is 1 + the index of a call whose outer span names no peer, if this is its call to a peer that an
 	// inner span names.
 	within int32
@@ -63,14 +66,22 @@ func (e *edgeCounter) findNested(from int, nodes []node) {
 			c.begin(up, &nodes[up], e.peerOf(from+up, nodes[up].kind))
 		}
 		c.callOf[i] = c.callOf[up]
+		if nodes[i].failed && e.hasStage(from+i) {
+			e.noteFailedStage(from, nodes, i)
+		}
 		if nodes[i].kind != kindClient {
 			continue
 		}
-		c.addClient(i, nodes, e.peerOf(from+i, kindClient), func() span { return e.end(from+i, &nodes[i]) })
+		p := e.peerOf(from+i, kindClient)
+		if e.beginStatement(from, nodes, i, p) {
+			continue
+		}
+		c.addClient(i, nodes, p, func() span { return e.end(from+i, &nodes[i]) })
 		if c.calls[c.callOf[i]-1].outer != i {
 			e.judged.setRepeat(from + i) // unless countAdopted lets it stand for the call
 		}
 	}
+	e.dropRetried(from, nodes)
 }
 
 // begin makes a node the outer span of a new call.
@@ -88,7 +99,7 @@ func (c *nestedCalls) addClient(i int, nodes []node, p peer, end func() span) {
 	case !call.encloses, p.kind == Queue && (p.role != naming.Sends || !call.peer.role.Produces()):
 		c.begin(i, &nodes[i], p)
 		return
-	case (p.kind == Database || p.kind == Cache) && p.kind != call.peer.kind:
+	case p.isStore() && p.kind != call.peer.kind:
 		if call.peer.kind == External && call.peer.name == p.name { // the inner span knows more about the same peer
 			call.answered = true
 			nodes[call.outer].paired |= asCaller

@@ -25,7 +25,7 @@ type StoreCall struct {
 var storeFields = naming.FieldsOf(naming.Database, naming.DatabaseSystem)
 
 // EachStoreCall yields the calls to databases and caches in a batch, in the order of their rows. Like
-// spanfilter.Calls, it leaves out a span that has a stage, a repeat, and one whose parent stands for the same call.
+// spanfilter.Calls, it leaves out a span that has a stage, and a repeat.
 func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall)) error {
 	stores, err := rowsWithAny(ctx, derived.Conventional(b), storeFields)
 	if err != nil || !stores.Any() {
@@ -44,27 +44,22 @@ func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall))
 		return err
 	}
 	clients := storage.NewBitmap(b.Rows())
+	failedStages := storage.NewBitmap(b.Rows())
 	for row := range stores.Each {
 		if c.kindInGraph(row) == kindClient {
 			clients.Set(row)
+		} else if c.hasStage(row) && storage.ValueAt(c.status, row).Num == storage.StatusError {
+			failedStages.Set(row)
 		}
 	}
-	called := func(row int) (p peer) {
-		if clients.Has(row) {
-			p = c.peerOf(row, kindClient)
-		}
-		return p
-	}
-	judged, err := c.judgeStoreCalls(clients, tree.Parent)
+	judged, err := c.judgeStoreCalls(clients, failedStages, tree.Parent)
 	if err != nil {
 		return err
 	}
 	var call StoreCall
 	for row := range clients.Each {
-		p, up := called(row), row-int(tree.Parent[row])
-		isStore := p.kind == Database || p.kind == Cache
-		isInner := up != row && called(up).kind == p.kind && textAt(c.service, up) == textAt(c.service, row)
-		if !isStore || isInner || judged[row] == repeatedCall {
+		p := c.peerOf(row, kindClient)
+		if !p.isStore() || judged[row] == repeatedCall {
 			continue
 		}
 		call = StoreCall{Row: row, To: Node{Name: c.names.Text(p.name), Kind: p.kind}, Environment: c.environment(row),
@@ -77,12 +72,12 @@ func EachStoreCall(ctx context.Context, b storage.Batch, yield func(*StoreCall))
 
 // judgeStoreCalls returns the judgements of some CLIENT spans. Most batches need only the outcomes of these rows, which cost
 // a fraction of the edges.
-func (c *columns) judgeStoreCalls(rows storage.Bitmap, parents []uint32) (judgements, error) {
+func (c *columns) judgeStoreCalls(rows, failedStages storage.Bitmap, parents []uint32) (judgements, error) {
 	ends, err := derived.ReadOutcomes(c.ctx, c.batch)
 	if err != nil {
 		return nil, err
 	}
-	if c.dependOnOthers(rows, parents, &ends) {
+	if c.dependOnOthers(rows, parents, &ends) || failedStages.Any() { // see noteFailedStage
 		return c.judgeCalls(func(int, int) bool { return true })
 	}
 	judged := make(judgements, c.batch.Rows())

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/statements"
 	"github.com/clewtrace/clew/internal/shorten"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -60,6 +61,8 @@ type pattern struct {
 	statement string
 	calls     []int32
 	longest   int64
+	// summary names the statement of a loop whose spans do not have it themselves.
+	summary string
 }
 
 // inspected is the request in which patterns are being found.
@@ -119,7 +122,7 @@ func (f *patternFinder) record(key patternKey, at *span, calls int, time int64) 
 		}
 		p = &pattern{patternKey: key, longest: -1}
 		f.found[key] = p
-		f.tree.bytes += int64(2*unsafe.Sizeof(*p)) + maxText
+		f.tree.bytes += int64(2*unsafe.Sizeof(*p)) + 2*maxText
 	}
 	sum := &p.sums[f.side]
 	if sum.lastRequest != f.number {
@@ -141,7 +144,7 @@ func (f *patternFinder) findRepetitions(parent *span) {
 	f.siblings = f.siblings[:0]
 	for _, i := range parent.children {
 		if c := &f.spans.list[i]; !f.tree.nodes[c.node].isOther {
-			f.siblings = append(f.siblings, sibling{span: c, shape: f.shapes.of(c.statement), order: len(f.siblings)})
+			f.siblings = append(f.siblings, sibling{span: c, shape: f.shapes.of(c.statement) + shapeOf(c.collection), order: len(f.siblings)})
 		}
 	}
 	same := func(a, b sibling) int { return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.shape, b.shape)) }
@@ -181,10 +184,20 @@ func (f *patternFinder) findLoop(calls []sibling, retries int) {
 	}
 	var last *span
 	n, time := 0, int64(0)
+	free := int64(-maxTime) // when the last call has ended at the earliest
+	slices.SortStableFunc(calls, func(a, b sibling) int { return cmp.Or(cmp.Compare(a.begin, b.begin), cmp.Compare(a.end, b.end)) })
 	for _, c := range calls {
-		if c.remote && (last == nil || last.endsBefore(c.begin)) {
-			last, n, time = c.span, n+1, min(time+c.end-c.begin, maxTime)
+		switch {
+		case !c.remote:
+			continue
+		case free <= c.latestBegin():
+			free = max(free, c.begin) + c.end - c.begin
+		case last.endsBefore(c.begin):
+			free = c.end
+		default:
+			continue
 		}
+		last, n, time = c.span, n+1, min(time+c.end-c.begin, maxTime)
 	}
 	// A pool of workers also makes some calls one after the other, but most of its calls overlap.
 	if n-retries < minLoop || 4*n < 3*len(calls) {
@@ -195,8 +208,15 @@ func (f *patternFinder) findLoop(calls []sibling, retries int) {
 	}
 	if p := f.record(patternKey{Loop, last.node, calls[0].shape}, calls[0].span, n, time); p != nil {
 		p.statement = shorten.Bytes(last.statement, maxText)
+		p.summary = ""
+		if last.borrows {
+			p.summary = shorten.Bytes(summaryOf(last.statement, last.collection), maxText)
+		}
 	}
 }
+
+// latestBegin returns when a span may really have begun.
+func (s *span) latestBegin() int64 { return s.begin + int64(derived.StartTolerance(s.start)) }
 
 // maxNamedCalls limits the calls that a Sequential pattern lists.
 const maxNamedCalls = 8

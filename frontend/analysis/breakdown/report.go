@@ -177,6 +177,8 @@ func (t *tree) describe(p *pattern) string {
 	}
 	caller := func(i int32) string { return name(i) + " of " + t.nodes[i].service }
 	switch n := t.nodes[p.node]; {
+	case p.kind == Loop && p.summary != "":
+		return caller(n.parent) + " calls " + name(p.node) + " for “" + p.summary + "” in a loop, one call at a time."
 	case p.kind == Loop:
 		return caller(n.parent) + " calls " + name(p.node) + " in a loop, one call at a time."
 	case p.kind == Retry:

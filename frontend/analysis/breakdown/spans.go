@@ -19,7 +19,7 @@ import (
 
 // allSpans selects the fields that a breakdown reads.
 var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, " + scopeName + ", " +
-	semconv.Fields(semconv.DBQuery, semconv.HTTPStatus, semconv.ResendCount, semconv.CalledPort, semconv.DBSystem, dialect.LLMProvider) + ", " +
+	semconv.Fields(semconv.DBQuery, semconv.DBCollection, semconv.HTTPStatus, semconv.ResendCount, semconv.CalledPort, semconv.DBSystem, dialect.LLMProvider) + ", " +
 	semconv.Fields(peerKeys[:]...) + ")"
 
 const scopeName = "instrumentation:name"
@@ -39,9 +39,11 @@ type spanFields struct {
 	start     uint64
 	duration  int64
 	statement string
-	outcome   derived.Outcome // the span's own, because the tenant's rules may change while it is cached
-	code      derived.Code
-	resent    bool // an HTTP client has marked it as a repeated attempt
+	// collection tells the statements apart that do not name it, such as those of MongoDB.
+	collection string
+	outcome    derived.Outcome // the span's own, because the tenant's rules may change while it is cached
+	code       derived.Code
+	resent     bool // an HTTP client has marked it as a repeated attempt
 	// left and parentLeft are nested set numbers, which identify the span and its parent.
 	left, parentLeft int
 }
@@ -56,7 +58,7 @@ type readTrace struct {
 
 func newReadTrace(m *traceql.TraceMatch, staged map[spanKey]bool) (t readTrace) {
 	t.stored = m.Spans
-	var calls systemCalls
+	calls := systemCalls{databases: map[int]int{}}
 	for _, set := range m.Spansets {
 		t.spans = slices.Grow(t.spans, len(set.Spans))
 		for i := range set.Spans {
@@ -65,7 +67,7 @@ func newReadTrace(m *traceql.TraceMatch, staged map[spanKey]bool) (t readTrace) 
 			s.isStage = staged[spanKey{m.ID, s.id, s.start}]
 			calls.add(&of, &s, len(t.spans))
 			t.spans = append(t.spans, s)
-			t.bytes += int64(int(unsafe.Sizeof(s)) + len(s.service) + len(s.namespace) + len(s.operation) + len(s.statement) + len(s.peer) + len(s.system))
+			t.bytes += int64(int(unsafe.Sizeof(s)) + len(s.service) + len(s.namespace) + len(s.operation) + len(s.statement) + len(s.collection) + len(s.peer) + len(s.system))
 		}
 	}
 	calls.nestRepeats(t.spans)
@@ -86,6 +88,8 @@ type span struct {
 	folded bool
 	// remote is set if the span or a descendant calls another process.
 	remote bool
+	// borrows is set if the statement is that of another span: see borrowStatements.
+	borrows bool
 }
 
 // spanTree holds the spans of one trace. Its memory is reused for the next trace.
@@ -125,7 +129,8 @@ func fieldsOf(of *spans.Span) spanFields {
 	return spanFields{
 		service: cmp.Or(of.Service, trace.UnknownService), namespace: of.Namespace, operation: of.Operation, peer: peer, system: system, kind: of.Kind,
 		id: of.ID, start: of.Start, duration: trace.Duration(of.Start, of.End),
-		statement: of.Text(semconv.DBQuery), outcome: of.Outcome(), code: of.Code(), resent: of.Number(semconv.ResendCount) > 0,
+		statement: of.Text(semconv.DBQuery), collection: of.Text(semconv.DBCollection),
+		outcome: of.Outcome(), code: of.Code(), resent: of.Number(semconv.ResendCount) > 0,
 		left: int(of.Left), parentLeft: int(of.ParentLeft),
 	}
 }

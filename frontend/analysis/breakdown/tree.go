@@ -168,6 +168,7 @@ func (t *tree) add(side int, id trace.ID, spans *spanTree, roots []int32, weight
 			child.remote = child.remote || child.service != s.service
 			s.remote = s.remote || child.remote
 		}
+		spans.borrowStatements(s)
 	}
 	all := &t.sides[side]
 	all.requests++

@@ -114,8 +114,12 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		found.Query = spansOf(lead.senders(), lead.calls())
 		found.Selection = spansOf(lead.senders(), lead.calls()+" && "+bad)
 	}
-	if lead.nested && lead.dependency.Name != "" { // the outer span says more about the call
-		lead.peerFilter = lead.callsOfAnyRole() + " && !(parent.span:kind = client)"
+	if lead.nested && lead.dependency.Name != "" {
+		once := "!(parent.span:kind = client)" // the outer span says more about the call
+		if isStore(lead.dependency) {
+			once = spanfilter.NoRepeat // but a driver's span says more than a mapper's
+		}
+		lead.peerFilter = lead.callsOfAnyRole() + " && " + once
 		found.Query = spansOf(lead.senders(), lead.calls())
 		found.Selection = spansOf(lead.senders(), lead.calls()+" && "+bad)
 		if d, err = f.causeQuery(g, during).Compare(ctx); err != nil {

@@ -209,7 +209,7 @@ var DefaultPorts = map[string]string{
 
 // LocalDatabase returns the name of a database on the local host, such as postgresql:5433/shop. Each part may be empty.
 func LocalDatabase(system, port, database string) string {
-	name := cmp.Or(strings.ToLower(system), "localhost")
+	name := cmp.Or(usualSpelling(system), "localhost")
 	if port != "" && port != DefaultPorts[name] {
 		name += ":" + port
 	}

@@ -22,7 +22,7 @@ import (
 //     request has failed here if its outcome is any but ok. From version 4 on, the same holds for the children of one
 //     CLIENT span.
 //   - An inner span is a call of its own if it names a database, a cache or a queue, and the outer span names another
-//     kind of peer.
+//     kind of peer. mappers.go has the rules for two spans that both name a database, or both a cache.
 //
 // Messages:
 //   - The span that counts a message also gives it its duration, status and weight.
@@ -149,6 +149,8 @@ func (t *sum) edges(spans []*span) {
 		if above, ok := s.enclosing(); ok && above.peer.Kind == rollups.External && s.isDatabaseClient() && s.callee().Name == above.peer.Name {
 			g.answered[above] = true
 		}
+		g.dropMappers(s)
+		g.dropRetried(s)
 	}
 	for outer, called := range g.attempts {
 		g.retries(outer, called)
@@ -181,7 +183,7 @@ func (s *span) enclosing() (logicalCall, bool) {
 func (s *span) logicalCall() logicalCall {
 	above, ok := s.enclosing()
 	switch own := s.callee(); {
-	case !ok, s.queue() != "" && (!s.does("send") || !above.outer.produces()), s.isDatabaseClient() && own.Kind != above.peer.Kind:
+	case !ok, s.queue() != "" && (!s.does("send") || !above.outer.produces()), s.isDatabaseClient() && own.Kind != above.peer.Kind, s.mapper() != nil:
 		return logicalCall{s, own}
 	case above.peer.Name == "":
 		above.peer = own

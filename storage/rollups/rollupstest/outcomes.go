@@ -5,7 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
 // This file has the rules for how a call has ended, and for the spans that stand for one call.
@@ -87,29 +90,40 @@ func (s *span) system() string {
 	if !s.is(client) {
 		return ""
 	}
-	return cmp.Or(s.databaseSystem(), strings.ToLower(s.text("gen_ai.provider.name", "gen_ai.system")))
+	return cmp.Or(naming.SystemFamily(s.databaseSystem()), strings.ToLower(s.text("gen_ai.provider.name", "gen_ai.system")))
 }
 
 func (s *span) end() uint64 { return uint64(s.StartTimestamp()) + uint64(max(s.duration(), 0)) }
 
-// byEnd puts a span after those that it encloses.
+// byDuration puts a span after those that it encloses.
+func byDuration(a, b *span) int {
+	return cmp.Or(cmp.Compare(max(a.duration(), 0), max(b.duration(), 0)), byEnd(a, b))
+}
+
 func byEnd(a, b *span) int {
 	return cmp.Or(cmp.Compare(a.end(), b.end()), cmp.Compare(b.StartTimestamp(), a.StartTimestamp()), cmp.Compare(a.scope.Name(), b.scope.Name()))
 }
 
+// isDatabaseError goes by the span's own status, which markRepeats does not change.
+func (s *span) isDatabaseError() bool {
+	return s.databaseSystem() != "" && s.Status().Code() == ptrace.StatusCodeError
+}
+
 // repeated returns the span for the call that a span only repeats, or nil.
 func (g *graph) repeated(s *span) (call *span) {
-	if s.system() == "" {
+	if s.system() == "" || g.isAboveDriver(s) {
 		return nil
 	}
 	for _, o := range g.byTrace[s.TraceID()] {
 		isSibling := o.ParentSpanID() == s.ParentSpanID() && o.service == s.service
 		isOtherLibrary := o.system() == s.system() && o.scope.Name() != s.scope.Name()
-		isWithin := o.StartTimestamp() >= s.StartTimestamp() && byEnd(o, s) < 0
+		endsInTime := o.end() <= s.end() || s.StartTimestamp()%1e6 == 0 && o.end()-s.end() < 1e6
+		isWithin := o.StartTimestamp() >= s.StartTimestamp() && endsInTime && byDuration(o, s) < 0
 		if !isSibling || !isOtherLibrary || !isWithin {
 			continue
 		}
-		if g.repeated(o) == nil && (call == nil || byEnd(o, call) > 0) {
+		sharesError := func(o *span) bool { return s.isDatabaseError() && o.isDatabaseError() }
+		if g.repeated(o) == nil && !g.isAboveDriver(o) && (call == nil || cmp.Or(trueFirst(sharesError(call), sharesError(o)), byEnd(o, call)) > 0) {
 			call = o
 		}
 	}
@@ -122,7 +136,7 @@ func (g *graph) markRepeats(s *span) {
 		return
 	}
 	repeats := slices.DeleteFunc(slices.Clone(g.byTrace[s.TraceID()]), func(o *span) bool { return g.repeated(o) != s })
-	slices.SortFunc(repeats, byEnd)
+	slices.SortFunc(repeats, byDuration)
 	r := s.result()
 	for _, o := range repeats {
 		g.answered[logicalCall{o, o.callee()}] = true

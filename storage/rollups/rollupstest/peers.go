@@ -120,7 +120,7 @@ func (s *span) callee() rollups.Node {
 	case system+database == "":
 		n = rollups.Node{Name: cmp.Or(n.Name, s.host()), Kind: rollups.External}
 	case n.Name == "" && isLocal(s.addressOrSocket()):
-		n.Name = cmp.Or(strings.ToLower(system), "localhost")
+		n.Name = cmp.Or(map[string]string{"postgres": "postgresql"}[system], strings.ToLower(system), "localhost")
 		if port := s.port(); port != "" && !slices.Contains([]string{"postgresql:5432", "redis:6379", "mysql:3306"}, n.Name+":"+port) {
 			n.Name += ":" + port
 		}

@@ -30,7 +30,7 @@ func RandomSpans(rng *rand.Rand, at time.Time, traces int) (out [][]byte) {
 		if rng.IntN(25) == 0 {
 			start = pick(rng, time.Unix(0, 0), at.Add(-30*24*time.Hour)) // clocks that are far off
 		}
-		st := pick(rng, anyStyle, anyStyle, nestedClients, nestedClients, messages, siblings, missingHops)
+		st := pick(rng, anyStyle, anyStyle, nestedClients, nestedClients, messages, siblings, mappers, missingHops)
 		environment := environments.ofTrace()
 		for i := range n {
 			td := ptrace.NewTraces()
@@ -184,7 +184,10 @@ var meanings = []map[string]any{
 
 func giveMeaning(rng *rand.Rand, scope pcommon.InstrumentationScope, s ptrace.Span, st style) {
 	meaning := pick(rng, meanings...)
-	if st == siblings {
+	if st == mappers {
+		meaning = map[string]any{"db.system": pick(rng, "postgresql", "postgres"), "db.statement": pick(rng, "SELECT 1", "SELECT 1", "SELECT 2", "")}
+		scope.SetName(pick(rng, "mapper", "driver"))
+	} else if st == siblings {
 		meaning = pick(rng, meanings[len(meanings)-3:]...)
 		s.SetName("query")
 		scope.SetName(pick(rng, "mapper", "driver"))
@@ -204,6 +207,7 @@ const (
 	nestedClients
 	messages
 	siblings    // calls to databases and models
+	mappers     // calls to databases within each other
 	missingHops // servers whose parents never arrive
 )
 

@@ -13,7 +13,7 @@ import (
 // naming rules of package rollups, as EdgeFilter does.
 
 // Calls returns the condition for the spans that call a database, a cache or an external service, or that
-// send messages to a queue. It leaves out a client span whose parent or sibling stands for the same call, and a
+// send messages to a queue. It leaves out a client span if another one stands for the same call, and a
 // span that has a stage.
 func Calls(n rollups.Node) string {
 	g := newGraph()
@@ -25,11 +25,14 @@ func Calls(n rollups.Node) string {
 func CallsAndStages(n rollups.Node) string {
 	g := newGraph()
 	g.parentIsClient = parentIsClient
+	if n.Kind == rollups.Database || n.Kind == rollups.Cache {
+		return allOf(g.namesCalled(n), NoRepeat)
+	}
 	return g.namesCalled(n)
 }
 
-// Naming is CallsAndStages without the test of the parent, for readers that see each span by itself. So it also selects
-// the inner one of two spans for one call.
+// Naming is CallsAndStages without the tests of other spans, for readers that see each span by itself. So it selects
+// both of two spans for one call.
 //
 // Summaries of blocks lack the attributes of dialects. So a span that has only the name of a database counts for it too.
 func Naming(n rollups.Node) string {
@@ -62,7 +65,7 @@ func (g graph) namesCalled(n rollups.Node) string {
 	case rollups.Queue:
 		return allOf(own.sendsMessages(), own.namesQueue(n.Name))
 	case rollups.Database, rollups.Cache:
-		return allOf("kind = client", own.isStore(n.Kind), not(own.isMessaging()), own.namesDatabase(n.Name), not(nested(parent.isStore(n.Kind))))
+		return allOf("kind = client", own.isStore(n.Kind), not(own.isMessaging()), own.namesDatabase(n.Name))
 	}
 	calls := allOf("kind = client", not(own.isMessaging()), not(own.isDatabase()), own.namesExternal(n.Name),
 		not(nested(anyOf(parent.isDatabase(), parent.isMessaging(), parent.namesExternal("")))))

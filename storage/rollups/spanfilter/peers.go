@@ -183,7 +183,7 @@ func (scope spanNames) namesLocalDatabase(name, isCache string) string {
 	if system != strings.ToLower(system) {
 		return "false"
 	}
-	terms := []string{scope.some(matchesWord(system), naming.DatabaseSystem), scope.named(database, naming.Database)}
+	terms := []string{scope.some(matchesWord(naming.Spellings(system)...), naming.DatabaseSystem), scope.named(database, naming.Database)}
 	if system == "localhost" {
 		terms[0] = not(scope.has(naming.DatabaseSystem))
 	}
