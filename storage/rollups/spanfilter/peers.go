@@ -186,24 +186,21 @@ func (scope spanNames) namesLocalDatabase(name, isCache string) string {
 	terms := []string{scope.some(matchesWord(naming.Spellings(system)...), naming.DatabaseSystem), scope.named(database, naming.Database)}
 	if system == "localhost" {
 		terms[0] = not(scope.has(naming.DatabaseSystem))
+		isCache = "false" // a cache has a system
 	}
 	if database == "" {
 		terms[1] = anyOf(isCache, not(scope.has(naming.Database)))
 	}
 	inAddress := scope.some(matches(naming.LocalPattern+":[0-9]+"), naming.Address)
-	at := func(port string) string {
-		if port == "" {
-			return allOf(not(inAddress), scope.hasPort(""))
-		}
-		return anyOf(scope.some(matches(naming.LocalPattern+":"+port), naming.Address), allOf(not(inAddress), scope.hasPort(port)))
+	hasPort := scope.hasPort(port)
+	if usual := naming.DefaultPorts[system]; port == "" && usual != "" {
+		port, hasPort = usual, anyOf(hasPort, scope.hasPort(usual))
 	}
+	at := allOf(not(inAddress), hasPort)
 	if port != "" {
-		return allOf(append(terms, at(port))...)
+		at = anyOf(scope.some(matches(naming.LocalPattern+":"+port), naming.Address), at)
 	}
-	if usual := naming.DefaultPorts[system]; usual != "" {
-		return allOf(append(terms, anyOf(at(""), at(usual)))...)
-	}
-	return allOf(append(terms, at(""))...)
+	return allOf(append(terms, at)...)
 }
 
 func (scope spanNames) isMessaging() string {
