@@ -123,6 +123,7 @@ func (pages programPages) checkOperations(service string, truth map[string]opera
 	if !maps.Equal(got, want) {
 		pages.Errorf("%s has the operations\n%+v, want\n%+v", service, got, want)
 	}
+	pages.checkTraceNames(service, truth)
 }
 
 func (pages programPages) requestsByOperation(service string) map[string]operationTruth {
