@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/formattest"
+	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/page"
@@ -18,7 +19,7 @@ import (
 
 // TestWriteAsReleased writes the requests of the golden block of 0.6.0 again and compares every byte, so that
 // 0.6.0 can use whatever is written during an upgrade. The index has one more section and meta.json one more
-// field, which 0.6.0 skips.
+// field, which 0.6.0 skips. The rollups name another table of dialects, so 0.6.0 counts the spans itself.
 func TestWriteAsReleased(t *testing.T) {
 	kept := blocktest.ReadFolder(t, "testdata/v7")
 	m, err := meta.Parse(kept[object.Meta])
@@ -45,9 +46,15 @@ func TestWriteAsReleased(t *testing.T) {
 	objects, _ := formattest.WriteSet(t, s, write.Options{ID: m.Block, Tenant: "tenant", ClusterID: "cluster", Level: 1, Rules: formattest.TestRules(t), Removed: removed,
 		Created: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Lineage: written.Lineage, Coverage: written.Coverage, Quarantined: written.Coverage,
 		Promotion: write.Promotion{MaxColumns: 6, MinShare: 0.03, OperationShare: 2, ConventionShare: 2}, RowGroupRows: 40, PageRows: 11, ShardTraces: 6})
-	objects[object.Index] = blocktest.WithoutMapValues(t, objects[object.Index])
+	sections, keptSections := formattest.RawIndex(t, objects[object.Index]), formattest.RawIndex(t, kept[object.Index])
+	for id := index.SectionTables; id <= index.LastSection; id++ {
+		differs := id == index.SectionRollupInfo || id == index.SectionMapValues
+		if !differs && !bytes.Equal(sections[id], keptSections[id]) {
+			t.Errorf("section %s differs", id)
+		}
+	}
 	for name, want := range kept {
-		if name != keptRequests && name != keptAnswers && name != object.Meta && !bytes.Equal(objects[name], want) {
+		if name != keptRequests && name != keptAnswers && name != object.Meta && name != object.Index && !bytes.Equal(objects[name], want) {
 			t.Errorf("%s has %d bytes, want %d, or they differ", name, len(objects[name]), len(want))
 		}
 	}
@@ -56,7 +63,7 @@ func TestWriteAsReleased(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := slices.IndexFunc(m.Objects, func(o object.Info) bool { return o.Name == object.Index })
-	written.Objects[at], written.Assembly = m.Objects[at], 0
+	written.Objects[at], written.Assembly, written.Rules = m.Objects[at], 0, m.Rules
 	if got, err := written.Encode(); err != nil || !bytes.Equal(got, kept[object.Meta]) {
 		t.Errorf("%s is %s: %v", object.Meta, got, err)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"slices"
 	"strconv"
 
@@ -48,17 +47,7 @@ func RebuildIndex(ctx context.Context, objects object.Objects, meta *meta.Meta) 
 	if err != nil {
 		return index.Append(nil, sections), fmt.Errorf("rebuild the index of block %s: %w, and the old index does not have them: %w", meta.Block, ErrRemovedLost, err)
 	}
-	return asWritten(index.WithRemoved(sections, removed), meta), nil
-}
-
-// asWritten returns an index object. It has no SectionMapValues if the block's size and checksum show that the original had
-// none. An empty section does not change the checksum, because the header ends with its own.
-func asWritten(sections []index.Packed, m *meta.Meta) []byte {
-	earlier := index.Append(nil, slices.DeleteFunc(slices.Clone(sections), func(s index.Packed) bool { return s.ID == index.SectionMapValues }))
-	if o, _ := m.Object(object.Index); o.Size == uint64(len(earlier)) && o.CRC == crc32.Checksum(earlier, object.Castagnoli) {
-		return earlier
-	}
-	return index.Append(nil, sections)
+	return index.Append(nil, index.WithRemoved(sections, removed)), nil
 }
 
 // removed reads the rollups of removed rows from the block's index, if the footer says that it has some.

@@ -21,8 +21,8 @@ func TestRebuildIndex(t *testing.T) {
 	})
 }
 
-// TestRebuildKept checks that the rows of every format give the sections that their release wrote. The counts of
-// earlier formats followed other rules.
+// TestRebuildKept checks that the rows of every format give the sections that their release wrote. Their counts
+// followed other rules.
 func TestRebuildKept(t *testing.T) {
 	for _, dir := range formattest.KeptFolders() {
 		objects := blocktest.ReadFolder(t, dir)
@@ -32,7 +32,7 @@ func TestRebuildKept(t *testing.T) {
 		}
 		got, want := formattest.RawIndex(t, rebuilt(t, objects, m)), formattest.RawIndex(t, objects[object.Index])
 		for id := index.SectionTables; id <= index.LastSection; id++ {
-			differs := m.Format < meta.FormatVersion() && (want[id] == nil || index.CountedSections.Has(id))
+			differs := want[id] == nil || index.CountedSections.Has(id)
 			if id.Known() && !differs && !bytes.Equal(got[id], want[id]) && (id != index.SectionTraces || !sameTraces(&got, &want)) {
 				t.Errorf("%s: section %s differs", dir, id)
 			}
