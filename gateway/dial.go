@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"time"
+
+	"github.com/clewtrace/clew/internal/peerdial"
 )
 
 // DialOTLP returns the Dial function for package relay. It connects to a random distributor among those
 // that the address resolves to, which spreads the connections.
 func (c *UpstreamsConfig) DialOTLP(secure *tls.Config) func(context.Context) (net.Conn, error) {
-	d := net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}
 	return func(ctx context.Context) (net.Conn, error) {
 		host, port, err := net.SplitHostPort(c.OTLPGRPC)
 		if err != nil {
@@ -26,7 +26,7 @@ func (c *UpstreamsConfig) DialOTLP(secure *tls.Config) func(context.Context) (ne
 		rand.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
 		var errs []error
 		for _, h := range hosts {
-			conn, err := d.DialContext(ctx, "tcp", net.JoinHostPort(h, port))
+			conn, err := peerdial.Dial(ctx, "tcp", net.JoinHostPort(h, port))
 			if err == nil && secure != nil {
 				own := secure.Clone()
 				own.NextProtos = []string{"h2"}

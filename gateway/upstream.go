@@ -6,12 +6,13 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httputil"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/clewtrace/clew/internal/peerdial"
 )
 
 // Upstreams are the handlers of the components, either in this process or proxied by Remote. A nil handler
@@ -51,7 +52,7 @@ func remote(address string, http2 bool, secure *tls.Config, log *slog.Logger) ht
 	}
 	t := &http.Transport{
 		Protocols: protocols, TLSClientConfig: secure.Clone(), // a transport writes its protocols into it
-		DialContext: (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}).DialContext,
+		DialContext: peerdial.Dial,
 		// Keep enough idle connections for all concurrent requests, so that pushes reuse them.
 		MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute, DisableCompression: true,
 		ReadBufferSize: 64 << 10, WriteBufferSize: 64 << 10,

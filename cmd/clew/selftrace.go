@@ -13,7 +13,9 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/keepalive"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/clewtrace/clew/internal/cluster/ring"
@@ -60,7 +62,9 @@ func (p *process) setUpSelfTracing(ctx context.Context) error {
 		if t := p.clientTLS(); t != nil {
 			secure = otlptracegrpc.WithTLSCredentials(credentials.NewTLS(t))
 		}
-		to = otlptracegrpc.NewClient(otlptracegrpc.WithEndpoint(c.Endpoint), secure, otlptracegrpc.WithHeaders(map[string]string{tenant.MetadataKey: string(id)}))
+		// The timeout also limits how long data may stay unacknowledged. Servers allow no more frequent pings by default.
+		giveUp := otlptracegrpc.WithDialOption(grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 5 * time.Minute, Timeout: 15 * time.Second}))
+		to = otlptracegrpc.NewClient(otlptracegrpc.WithEndpoint(c.Endpoint), secure, giveUp, otlptracegrpc.WithHeaders(map[string]string{tenant.MetadataKey: string(id)}))
 	}
 	exp, err := otlptrace.New(ctx, to)
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/clewtrace/clew/gateway/kube"
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/peerdial"
 )
 
 // Peers are the gateways behind one load balancer, this one included. Requests of one browser reach
@@ -40,7 +41,7 @@ func NewPeers(addresses []string, secure *tls.Config, log *slog.Logger) *Peers {
 	}
 	p := &Peers{addresses: addresses, scheme: "http://", log: log, client: &http.Client{
 		Timeout: peerTimeout, CheckRedirect: kube.NoRedirect,
-		Transport: &http.Transport{TLSClientConfig: secure, DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, IdleConnTimeout: time.Minute},
+		Transport: &http.Transport{TLSClientConfig: secure, DialContext: dialPeer, IdleConnTimeout: time.Minute},
 	}}
 	if secure != nil {
 		p.scheme = "https://"
@@ -181,4 +182,10 @@ func (b *browserLogin) ServeRenewal(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	_, _ = io.WriteString(w, text) // the gateway that asked may be gone
+}
+
+func dialPeer(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return peerdial.Dial(ctx, network, address)
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/clewtrace/clew/internal/peerdial"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -63,7 +64,7 @@ func AskFrontend(address string, secure *tls.Config) StoredTenants {
 	if secure != nil {
 		scheme = "https://"
 	}
-	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: secure.Clone(), DisableKeepAlives: true}}
+	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: secure.Clone(), DisableKeepAlives: true, DialContext: peerdial.Dial}}
 	return func(ctx context.Context) (ids []tenant.ID, _ error) {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+address+StoredTenantsPath, nil)
 		if err != nil {

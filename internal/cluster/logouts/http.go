@@ -10,6 +10,8 @@ import (
 	"io"
 	"net/http"
 	"slices"
+
+	"github.com/clewtrace/clew/internal/peerdial"
 )
 
 // Path is where gateways post to frontends. No route of the gateway leads there.
@@ -64,7 +66,7 @@ func Ask(address string, secure *tls.Config) Source {
 		url = "https://" + address + Path
 	}
 	// Each request has its own connection, so that it may reach another frontend.
-	transport := &http.Transport{TLSClientConfig: secure.Clone(), DisableKeepAlives: true}
+	transport := &http.Transport{TLSClientConfig: secure.Clone(), DisableKeepAlives: true, DialContext: peerdial.Dial}
 	return func(ctx context.Context, add List) (List, error) {
 		body, err := json.Marshal(message{Entries: add})
 		if err != nil {

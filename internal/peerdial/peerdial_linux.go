@@ -1,0 +1,13 @@
+package peerdial
+
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+func limitRetransmission(_, _ string, c syscall.RawConn) error {
+	return c.Control(func(fd uintptr) {
+		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(silence.Milliseconds())) // some sandboxes lack it
+	})
+}
