@@ -38,8 +38,15 @@ func (p *Process) ringPage(*http.Request) (*status.View, error) {
 	}
 	table := &status.Table{Columns: []string{"Name", "Roles", "Zone", "State", "Traces", "Tokens", "Address", "Last heard", "Registered", "Incarnation"}, Empty: "The ring is empty."}
 	for _, m := range st.Members {
+		state := m.Condition
+		if m.Unreachable != "" {
+			state += ", does not reach " + m.Unreachable
+		}
+		if len(m.Withdrawn) > 0 {
+			state += ", withdrawn as " + strings.Join(m.Withdrawn, " and ")
+		}
 		table.Rows = append(table.Rows, []status.Cell{
-			status.Code(m.Name), status.Text(strings.Join(m.Roles, ", ")), status.Code(m.Zone), status.Text(m.Condition).BadIf(m.Condition == "dead"), {Text: fmt.Sprintf("%.1f %%", 100*m.Share), Number: true}, status.Count(m.Tokens),
+			status.Code(m.Name), status.Text(strings.Join(m.Roles, ", ")), status.Code(m.Zone), status.Text(state).BadIf(m.Condition == "dead" || state != m.Condition), {Text: fmt.Sprintf("%.1f %%", 100*m.Share), Number: true}, status.Count(m.Tokens),
 			status.Code(m.Address), status.Text(seconds(m.Heard).Round(time.Second).String() + " ago"), status.Time(m.Registered), status.Code(m.Incarnation),
 		})
 	}

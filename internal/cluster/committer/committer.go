@@ -23,7 +23,7 @@ const (
 	// checkEvery is how often a sender checks that the ingester for which it waits is still alive.
 	checkEvery = time.Second
 	// candidates is how many ingesters are tried. The second one stands in until the ring notices that the
-	// first has died, and while the first cannot reach the store.
+	// first has died, and until the first withdraws if it cannot reach the store.
 	candidates = 2
 )
 

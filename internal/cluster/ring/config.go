@@ -25,8 +25,8 @@ type Config struct {
 	Zone string `yaml:"zone"`
 	// Port is the TCP and UDP port for gossip. 0 selects any free port.
 	Port int `yaml:"port" min:"0" max:"65535"`
-	// AdvertiseHost is the host at which other members reach this one. The default is listen_host, or the
-	// first private address if listen_host is 0.0.0.0.
+	// AdvertiseHost is the host at which other members reach this one. The default is listen_host. If that
+	// is 0.0.0.0, it is the address from which this machine reaches the members in join, or else a private address.
 	AdvertiseHost string `yaml:"advertise_host"`
 	// Join lists members to contact in order to join the ring, as host:port. A host may resolve to several
 	// addresses. Leave it empty on the first member.

@@ -4,7 +4,7 @@
 //	gossip ─► receive.go ─► records.go ─► view.go   a snapshot of the members
 //	              │                       ├► Owners  the ingesters of a trace, for distributors
 //	              │                       ├► With    the processes that have a role
-//	              ▼                       └► First   the process that runs a job
+//	              ▼                       └► First   the process that runs a job, among those that have not withdrawn
 //	         notices.go   notifications of changes in the store
 //
 // Each process has one record. Records spread by gossip, and merge to the same state everywhere regardless
@@ -55,6 +55,9 @@
 //
 //   - A member dies, or hangs for two seconds: the member counts as dead within a few seconds, until it responds again.
 //     Its traces get other builders.
+//   - A member does not reach the bucket or its peers: its record says so, and it withdraws from the roles that need
+//     them. Package health decides when.
+//   - A member's address changes: it logs that, and is not ready until it is restarted.
 //   - Too few zones have ingesters for all replicas, but enough for a quorum: spans are written with fewer replicas.
 //   - The network is partitioned: the sides rejoin within 30 s after the partition heals, if ring.join lists members of
 //     both.

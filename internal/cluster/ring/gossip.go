@@ -40,6 +40,8 @@ func (r *Ring) gossipConfig() (*memberlist.Config, error) {
 		c.AdvertiseAddr = ip.String()
 	} else if bind.IsUnspecified() && bind.To4() == nil {
 		return nil, fmt.Errorf("ring.advertise_host: set the host at which other members reach this one, because listen_host %s is not a usable address", r.opts.ListenHost)
+	} else if bind.IsUnspecified() {
+		c.AdvertiseAddr = reachableAddress(r.cfg.Join)
 	}
 	c.ProbeInterval, c.ProbeTimeout = 500*time.Millisecond, 200*time.Millisecond
 	c.SuspicionMult, c.SuspicionMaxTimeoutMult = 2, 2

@@ -46,6 +46,7 @@ type Instance struct {
 	Incarnation []byte       // identifies an ingester's data directory; opaque to this package
 	Reads       versions.Set // the versions that it reads
 	Topics      Topic        // the notifications that it sends and receives
+	Health
 
 	member     string // memberlist's name for this run of the process
 	version    uint64 // the higher one is newer

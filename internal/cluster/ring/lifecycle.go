@@ -20,6 +20,8 @@ func (r *Ring) Run(ctx context.Context, address string) error {
 	go r.join(ctx)
 	ticks := time.NewTicker(r.timing.tick)
 	defer ticks.Stop()
+	addressChecks := time.NewTicker(addressInterval)
+	defer addressChecks.Stop()
 	for {
 		r.mu.Lock()
 		now, refusal := r.now(), r.refusal
@@ -33,6 +35,8 @@ func (r *Ring) Run(ctx context.Context, address string) error {
 		case <-ctx.Done():
 			return nil
 		case <-ticks.C:
+		case <-addressChecks.C:
+			r.checkAddress()
 		}
 	}
 }
@@ -76,8 +80,8 @@ func (r *Ring) tick(now time.Time) {
 	r.logProblem(now)
 }
 
-// step advances this member's phase. It also republishes the member's record if another member has
-// overwritten it.
+// step advances this member's phase. It also republishes the member's record if its health has changed,
+// or another member has overwritten it.
 func (r *Ring) step(now time.Time) {
 	r.refuseTooOld(now)
 	if r.refusal != nil || r.opts.Roles == 0 || r.address == "" || r.phase == hasLeft {
@@ -96,7 +100,7 @@ func (r *Ring) step(now time.Time) {
 	case r.phase == joining && now.Sub(r.joiningSince) >= r.timing.joinFor && r.whyJoining(now) == "":
 		r.phase, r.activeSince, r.announced = active, now, false
 	}
-	if r.phase == before && r.ownRecord() != nil {
+	if own := r.ownRecord(); r.phase == before && own != nil && own.Health == r.health {
 		return
 	}
 	if i := r.publish(now); i.State == Active {
@@ -156,7 +160,7 @@ func (r *Ring) ownRecord() *Instance {
 func (r *Ring) publish(now time.Time) *Instance {
 	i := &Instance{
 		Name: r.cfg.Name, Address: r.address, Zone: r.cfg.Zone, State: Joining, Roles: r.opts.Roles, Registered: r.own.Registered, Tokens: r.own.Tokens,
-		Incarnation: r.opts.Incarnation, Reads: r.reads, Topics: allTopics, member: r.member, version: uint64(now.UnixMilli()), // higher than in the previous run
+		Incarnation: r.opts.Incarnation, Reads: r.reads, Topics: allTopics, Health: r.health, member: r.member, version: uint64(now.UnixMilli()), // higher than in the previous run
 	}
 	switch r.phase {
 	case active:

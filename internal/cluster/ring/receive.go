@@ -178,6 +178,9 @@ type problem struct {
 }
 
 func (r *Ring) problem() problem {
+	if text := r.advertised.problem; text != "" {
+		return problem{"address", text, true}
+	}
 	if r.phase == nameTaken {
 		there := r.known[r.cfg.Name]
 		if len(there.Incarnation) > 0 && bytes.Equal(there.Incarnation, r.opts.Incarnation) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	mathrand "math/rand/v2"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -64,6 +65,8 @@ type Ring struct {
 	mu            sync.Mutex
 	own           ownTokens
 	address       string // where the others reach this member
+	advertised    addressWatch
+	health        Health
 	known         records
 	alive         map[string]bool      // members, by memberlist's name
 	lastSeen      map[string]time.Time // by member: when it was last known to run
@@ -169,6 +172,11 @@ func (r *Ring) listen(conf *memberlist.Config) (err error) {
 	if r.gossip, err = memberlist.Create(conf); err != nil {
 		return portError(err, r.opts.ListenHost, r.cfg.Port)
 	}
+	ip, _ := netip.AddrFromSlice(r.gossip.LocalNode().Addr)
+	r.mu.Lock()
+	r.advertised.advertised = ip.Unmap()
+	r.mu.Unlock()
+	r.checkAddress()
 	return nil
 }
 

@@ -57,12 +57,11 @@ func (v *View) With(r Roles) []*Instance {
 	return out
 }
 
-// First returns the name of the live member with any of the given roles that should run the named work, or
-// "" if there is none. It uses rendezvous hashing, so when a member joins or leaves, only that member's
-// work moves.
+// First returns the name of the member among Able(r) that should run the named work, or "" if there is none.
+// It uses rendezvous hashing, so when a member joins, leaves or withdraws, only that member's work moves.
 func (v *View) First(r Roles, work string) (name string) {
 	most := uint64(0)
-	for _, i := range v.With(r) {
+	for _, i := range v.Able(r) {
 		if w := weight(work, i.Name); name == "" || w > most {
 			name, most = i.Name, w
 		}

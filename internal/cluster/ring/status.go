@@ -29,6 +29,9 @@ type MemberStatus struct {
 	Registered  time.Time `json:"registered"`
 	Heard       float64   `json:"heard_seconds"` // seconds since its last heartbeat
 	Incarnation string    `json:"incarnation"`   // in hexadecimal
+	// Unreachable names what the member does not reach, and Withdrawn has the roles whose work it leaves to others.
+	Unreachable string   `json:"unreachable,omitempty"`
+	Withdrawn   []string `json:"withdrawn,omitempty"`
 }
 
 // Status returns the ring as it is known now.
@@ -42,7 +45,7 @@ func (r *Ring) Status() Status {
 	for i := range v.all {
 		m := &v.all[i]
 		out.Members = append(out.Members, MemberStatus{m.Name, m.Roles.Names(), m.Address, m.Zone, m.State.String(), m.Condition(), m.Share, len(m.Tokens), m.Registered.UTC(),
-			now.Sub(r.lastSeen[m.Name]).Seconds(), hex.EncodeToString(m.Incarnation)})
+			now.Sub(r.lastSeen[m.Name]).Seconds(), hex.EncodeToString(m.Incarnation), m.Faults.String(), m.Withdrawn.Names()})
 	}
 	return out
 }

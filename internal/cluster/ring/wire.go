@@ -33,6 +33,7 @@ import (
 //	  uint32 reads_rpc = 13;  uint32 reads_log = 14;  uint32 reads_block = 15;  // the newest versions
 //	  uint32 topics = 16;           // of notices, as bits
 //	  uint32 reads_dialects = 17;  uint32 reads_migrations = 18;
+//	  uint32 faults = 19;  uint32 withdrawn = 20;  bool heeds = 21;  // see Health
 //	}
 //	message Heartbeat { string name = 1;  uint64 version = 2;  uint64 count = 3; }
 //	message Notice { uint32 topic = 1;  string tenant = 2; }
@@ -52,6 +53,7 @@ const (
 	fieldHeartbeats, fieldRoles                                        = 11, 12
 	fieldReadsRPC, fieldReadsLog, fieldReadsBlock, fieldTopics         = 13, 14, 15, 16
 	fieldReadsDialects, fieldReadsMigrations                           = 17, 18
+	fieldFaults, fieldWithdrawn, fieldHeeds                            = 19, 20, 21
 )
 
 // appendContent appends a record without its heartbeat count. Equal records encode to equal bytes, even
@@ -80,6 +82,9 @@ func appendContent(b []byte, i *Instance) []byte {
 	b = protofield.AppendNumber(b, fieldTopics, uint64(i.Topics))
 	b = protofield.AppendNumber(b, fieldReadsDialects, uint64(i.Reads.Dialects))
 	b = protofield.AppendNumber(b, fieldReadsMigrations, uint64(i.Reads.Migrations))
+	b = protofield.AppendNumber(b, fieldFaults, uint64(i.Faults))
+	b = protofield.AppendNumber(b, fieldWithdrawn, uint64(i.Withdrawn))
+	b = protofield.AppendNumber(b, fieldHeeds, protowire.EncodeBool(i.Heeds))
 	return append(b, i.unknown...)
 }
 
@@ -181,6 +186,7 @@ var recordTypes = map[protowire.Number]protowire.Type{
 	fieldVersion: protowire.VarintType, fieldEnd: protowire.VarintType, fieldHeartbeats: protowire.VarintType, fieldRoles: protowire.VarintType,
 	fieldReadsRPC: protowire.VarintType, fieldReadsLog: protowire.VarintType, fieldReadsBlock: protowire.VarintType, fieldTopics: protowire.VarintType,
 	fieldReadsDialects: protowire.VarintType, fieldReadsMigrations: protowire.VarintType,
+	fieldFaults: protowire.VarintType, fieldWithdrawn: protowire.VarintType, fieldHeeds: protowire.VarintType,
 }
 
 // latest is the latest time that a record can hold, in the year 9999.
@@ -192,7 +198,7 @@ func decodeInstance(b []byte) (*Instance, error) {
 		if t, known := recordTypes[f.Num]; known && t != f.Type {
 			return fmt.Errorf("field %d has the wrong type", f.Num)
 		}
-		if (f.Num == fieldRegistered || f.Num == fieldEnd) && f.Value > latest || f.Num == fieldState && f.Value > 255 || f.Num >= fieldRoles && f.Num <= fieldReadsMigrations && f.Value > math.MaxUint32 {
+		if (f.Num == fieldRegistered || f.Num == fieldEnd) && f.Value > latest || f.Num == fieldState && f.Value > 255 || f.Num >= fieldRoles && f.Num <= fieldWithdrawn && f.Value > math.MaxUint32 {
 			return fmt.Errorf("field %d: %d is too high", f.Num, f.Value)
 		}
 		switch f.Num {
@@ -234,6 +240,12 @@ func decodeInstance(b []byte) (*Instance, error) {
 			i.Reads.Dialects = int(f.Value)
 		case fieldReadsMigrations:
 			i.Reads.Migrations = int(f.Value)
+		case fieldFaults:
+			i.Faults = Faults(f.Value)
+		case fieldWithdrawn:
+			i.Withdrawn = Roles(f.Value)
+		case fieldHeeds:
+			i.Heeds = protowire.DecodeBool(f.Value)
 		case fieldTopics:
 			i.Topics = Topic(f.Value)
 		case fieldHeartbeats:

@@ -91,8 +91,11 @@ func (n *Net) ServerOptions() []grpc.ServerOption {
 
 // Dial returns a connection to host:port. It connects on the first call, and reconnects whenever the
 // connection breaks. While it cannot connect, calls fail immediately. The caller must close it.
-func (n *Net) Dial(address string) (*grpc.ClientConn, error) {
-	return grpc.NewClient("passthrough:///"+address,
+func (n *Net) Dial(address string) (*grpc.ClientConn, error) { return n.dial(address) }
+
+// dial is Dial with options that override the usual ones.
+func (n *Net) dial(address string, overrides ...grpc.DialOption) (*grpc.ClientConn, error) {
+	return grpc.NewClient("passthrough:///"+address, append([]grpc.DialOption{
 		grpc.WithTransportCredentials(n.creds), grpc.WithUnaryInterceptor(n.nameUnary), grpc.WithStreamInterceptor(n.nameStream), grpc.WithNoProxy(), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(n.codec), grpc.MaxCallRecvMsgSize(n.max), grpc.MaxCallSendMsgSize(n.max)),
 		experimental.WithBufferPool(n.Buffers),
@@ -101,5 +104,5 @@ func (n *Net) Dial(address string) (*grpc.ClientConn, error) {
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: ping, Timeout: connectTimeout}),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: 2 * time.Second}, MinConnectTimeout: connectTimeout}),
 		grpc.WithIdleTimeout(idle), grpc.WithStatsHandler(n.metrics),
-	)
+	}, overrides...)...)
 }

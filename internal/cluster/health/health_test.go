@@ -1,0 +1,321 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/internal/cluster/ring"
+	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
+)
+
+const all = ring.Distributor | ring.Ingester | ring.Frontend | ring.Querier | ring.Compactor
+
+var (
+	small = map[string]ring.Roles{"a": all, "b": all, "c": all}
+	split = map[string]ring.Roles{"i1": ring.Ingester, "i2": ring.Ingester, "i3": ring.Ingester, "f1": ring.Frontend, "f2": ring.Frontend,
+		"q1": ring.Querier | ring.Compactor, "q2": ring.Querier | ring.Compactor}
+)
+
+// lab is a cluster on a virtual clock. Records reach all members at once, and addresses are names.
+type lab struct {
+	*testing.T
+	monitors map[string]*Monitor
+
+	mu       sync.Mutex
+	records  map[string]ring.Instance
+	noBucket map[string]bool // requests hang
+	noCalls  map[string]bool // its connections are broken, but it gossips
+	apart    map[string]bool // it neither connects nor gossips
+	forgets  bool            // the ring has forgotten the dead
+	requests int
+	moves    int // changes of Withdrawn
+}
+
+func inLab(t *testing.T, layout map[string]ring.Roles, test func(*lab)) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := &lab{T: t, monitors: map[string]*Monitor{}, records: map[string]ring.Instance{}, noBucket: map[string]bool{}, noCalls: map[string]bool{}, apart: map[string]bool{}}
+		for name, roles := range layout {
+			l.records[name] = ring.Instance{Name: name, Address: name, State: ring.Active, Roles: roles}
+		}
+		for name, roles := range layout {
+			l.monitors[name] = New(Options{Name: name, Roles: roles, Replicas: 3, Bucket: Watch(l.bucketOf(name)), Logger: slog.New(slog.DiscardHandler),
+				View: func() *ring.View { return l.viewOf(name) }, Tell: func(h ring.Health) { l.tell(name, h) },
+				Broken: func(to []string) []string { return l.broken(name, to) }})
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		for _, m := range l.monitors {
+			running.Go(func() { m.Run(ctx) })
+		}
+		defer running.Wait()
+		defer stop()
+		time.Sleep(10500 * time.Millisecond) // between two checks
+		test(l)
+	})
+}
+
+func (l *lab) change(f func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f()
+}
+
+func (l *lab) set(of map[string]bool, to bool, names ...string) {
+	l.change(func() {
+		for _, name := range names {
+			of[name] = to
+		}
+	})
+}
+
+func (l *lab) names() []string { return slices.Sorted(maps.Keys(l.monitors)) }
+
+func (l *lab) bucketOf(name string) *backendtest.Memory {
+	return &backendtest.Memory{Around: func(_, _ string, do func() error) error {
+		var down bool
+		l.change(func() { down = l.noBucket[name]; l.requests++ })
+		if down {
+			time.Sleep(2 * time.Second)
+			return errors.New("no answer")
+		}
+		return do()
+	}}
+}
+
+func (l *lab) viewOf(name string) *ring.View {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	alive := func(i *ring.Instance) bool { return l.apart[i.Name] == l.apart[name] }
+	var known []*ring.Instance
+	for _, i := range l.records {
+		if alive(&i) || !l.forgets {
+			known = append(known, &i)
+		}
+	}
+	return ring.NewView(known, alive)
+}
+
+func (l *lab) tell(name string, h ring.Health) {
+	l.change(func() {
+		i := l.records[name]
+		if i.Withdrawn != h.Withdrawn {
+			l.moves++
+		}
+		i.Health = h
+		l.records[name] = i
+	})
+}
+
+func (l *lab) broken(name string, to []string) []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(to), func(other string) bool { return other == name || !l.noCalls[name] && !l.noCalls[other] })
+}
+
+// wantOwners lets time pass, and checks who gets the work of a role.
+func (l *lab) wantOwners(after time.Duration, role ring.Roles, want string) {
+	l.Helper()
+	time.Sleep(after)
+	v, owners := l.viewOf(l.names()[len(l.monitors)-1]), map[string]bool{}
+	for n := range 100 {
+		owners[v.First(role, fmt.Sprint(n))] = true
+	}
+	if got := strings.Join(slices.Sorted(maps.Keys(owners)), " "); got != want {
+		l.Errorf("the work of the %s goes to %s, want %s", role, got, want)
+	}
+}
+
+func (l *lab) wantMoves(want int) {
+	l.Helper()
+	l.change(func() {
+		if l.moves != want {
+			l.Errorf("members have withdrawn or returned %d times, want %d", l.moves, want)
+		}
+	})
+}
+
+// those returns the names of the members that match.
+func (l *lab) those(matches func(*Monitor) bool) string {
+	return strings.Join(slices.DeleteFunc(l.names(), func(name string) bool { return !matches(l.monitors[name]) }), " ")
+}
+
+func isCutOff(m *Monitor) bool { return m.Status().IsCutOff() }
+
+func speaks(m *Monitor) bool {
+	_, speaks := m.Outage()
+	return speaks
+}
+
+func TestIdleHostWithoutTheBucketLeavesEveryRoleWithinAMinute(t *testing.T) {
+	inLab(t, small, func(l *lab) {
+		l.set(l.noBucket, true, "a")
+		time.Sleep(time.Minute)
+		for _, role := range []ring.Roles{ring.Frontend, ring.Querier, ring.Compactor, ring.Ingester} {
+			l.wantOwners(0, role, "b c")
+		}
+		if got := l.those(isCutOff) + l.those(speaks); got != "" {
+			l.Errorf("%s is cut off, or tells of an outage", got)
+		}
+		l.set(l.noBucket, false, "a")
+		l.wantOwners(25*time.Second, ring.Frontend, "b c")
+		l.wantOwners(45*time.Second, ring.Frontend, "a b c")
+	})
+}
+
+func TestFailedRequestIsFollowedUp(t *testing.T) {
+	inLab(t, split, func(l *lab) {
+		l.set(l.noBucket, true, "f1")
+		if _, _, err := l.monitors["f1"].o.Bucket.Read(l.Context(), "any", ""); err == nil {
+			l.Fatal("the request succeeds")
+		}
+		l.wantOwners(22*time.Second, ring.Frontend, "f2")
+	})
+}
+
+func TestMemberWithoutItsPeersWithdraws(t *testing.T) {
+	for _, tc := range []struct {
+		layout             map[string]ring.Roles
+		cut                []string
+		frontends, readers string
+	}{
+		{split, []string{"f1"}, "f2", "q1 q2"},
+		{split, []string{"q1"}, "f1 f2", "q2"},
+		{split, []string{"i1"}, "f1 f2", "q1 q2"},       // answers are complete without one zone
+		{split, []string{"q1", "q2"}, "f1 f2", "q1 q2"}, // nobody could do better
+		{small, []string{"a"}, "b c", "b c"},            // its frontend reaches only its own querier
+	} {
+		inLab(t, tc.layout, func(l *lab) {
+			l.set(l.noCalls, true, tc.cut...)
+			l.wantOwners(20*time.Second, ring.Frontend, tc.frontends)
+			l.wantOwners(0, ring.Querier, tc.readers)
+			l.wantOwners(0, ring.Compactor, tc.readers)
+		})
+	}
+}
+
+func TestFlappingLinkMovesWorkOnce(t *testing.T) {
+	inLab(t, split, func(l *lab) {
+		for range 12 {
+			l.set(l.noCalls, true, "f1")
+			time.Sleep(10 * time.Second)
+			l.set(l.noCalls, false, "f1")
+			time.Sleep(15 * time.Second)
+		}
+		l.wantOwners(0, ring.Frontend, "f2")
+		l.wantMoves(1)
+	})
+}
+
+// Only one member has work, and notices the outage by itself.
+func TestOutageMovesNothing(t *testing.T) {
+	for _, layout := range []map[string]ring.Roles{small, split} {
+		inLab(t, layout, func(l *lab) {
+			first := l.viewOf("").With(ring.Frontend)[0].Name
+			for range 3 {
+				l.set(l.noBucket, true, l.names()...)
+				_, _ = l.monitors[first].o.Bucket.Folders(l.Context(), "")
+				time.Sleep(time.Minute)
+				if out, speakers := l.those(isCutOff), l.those(speaks); out != "" || speakers != first {
+					l.Errorf("%q are cut off, and %q tell of the outage", out, speakers)
+				}
+				l.set(l.noBucket, false, l.names()...)
+				time.Sleep(10 * time.Second)
+			}
+			l.wantMoves(0)
+		})
+	}
+}
+
+func TestFaultOfAMajorityMovesNothing(t *testing.T) {
+	inLab(t, small, func(l *lab) {
+		l.set(l.noBucket, true, "b", "c")
+		l.wantOwners(5*time.Minute, ring.Frontend, "a b c")
+		l.wantMoves(0)
+		if got := l.those(speaks); got != "b" {
+			l.Errorf("%q tell of the outage", got)
+		}
+	})
+}
+
+// The member could not load the state of the work.
+func TestNobodyReturnsDuringAnOutage(t *testing.T) {
+	inLab(t, split, func(l *lab) {
+		l.set(l.noBucket, true, "f1")
+		l.wantOwners(2*time.Minute, ring.Frontend, "f2")
+		l.set(l.noBucket, true, l.names()...)
+		l.wantOwners(5*time.Minute, ring.Frontend, "f2")
+		l.wantMoves(1)
+	})
+}
+
+func TestRecoveringMemberStandsIn(t *testing.T) {
+	inLab(t, split, func(l *lab) {
+		l.set(l.noCalls, true, "f1")
+		l.wantOwners(time.Minute, ring.Frontend, "f2")
+		l.set(l.noCalls, false, "f1")
+		l.set(l.noCalls, true, "f2")
+		l.wantOwners(20*time.Second, ring.Frontend, "f1")
+	})
+}
+
+func TestNobodyWithdrawsBesideAnOlderRelease(t *testing.T) {
+	inLab(t, split, func(l *lab) {
+		l.change(func() { l.records["old"] = ring.Instance{Name: "old", State: ring.Active, Roles: ring.Frontend} })
+		l.set(l.noBucket, true, "f1")
+		l.wantOwners(5*time.Minute, ring.Frontend, "f1 f2 old")
+		l.change(func() { delete(l.records, "old") })
+		l.wantOwners(20*time.Second, ring.Frontend, "f2")
+	})
+}
+
+func TestCutOffHost(t *testing.T) {
+	inLab(t, small, func(l *lab) {
+		want := func(after time.Duration, names string) {
+			l.Helper()
+			time.Sleep(after)
+			if out, speakers := l.those(isCutOff), l.those(speaks); out != names || speakers != "" {
+				l.Errorf("%q are cut off, want %q; %q tell of an outage", out, names, speakers)
+			}
+		}
+		l.set(l.apart, true, "a")
+		want(time.Minute, "")
+		l.set(l.noBucket, true, "a")
+		want(10*time.Second, "a")
+		l.change(func() { l.forgets = true })
+		want(5*time.Minute, "a")
+		l.set(l.noBucket, false, "a")
+		want(5*time.Second, "")
+	})
+}
+
+func TestProbesOnlyFillSilence(t *testing.T) {
+	inLab(t, small, func(l *lab) {
+		for range 10 {
+			for _, m := range l.monitors {
+				_, _, _ = m.o.Bucket.Read(l.Context(), "absent", "")
+			}
+			time.Sleep(30 * time.Second)
+		}
+		l.change(func() {
+			if l.requests != 30 {
+				l.Errorf("busy members have sent %d probes", l.requests-30)
+			}
+			l.requests = 0
+		})
+		time.Sleep(10 * time.Minute)
+		l.change(func() {
+			if l.requests > 3*15 {
+				l.Errorf("three idle members have sent %d probes in ten minutes", l.requests)
+			}
+		})
+	})
+}
