@@ -20,6 +20,9 @@
 // # When something fails
 //
 //   - A querier does not respond: the shard is retried on another querier, at most twice.
+//   - A querier's result lacks a source: the shard is retried likewise, unless the ring knows that the others have
+//     faults too. The result that lacks least counts.
+//   - A querier has withdrawn in the ring: it gets only the retries for which no other querier is left.
 //   - A querier is slow: the frontend sends a hedged request after 2 s. At most one shard in twenty is hedged, so that
 //     hedging cannot double an overload.
 //   - The shards use different versions of the manifest: the shards run again, up to three times. In the end one
@@ -34,6 +37,7 @@ import (
 	"cmp"
 	"log/slog"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -67,8 +71,11 @@ type Options struct {
 	// TablesDiffer reports whether the queriers have different tables of dialects, as during some upgrades. No query is
 	// sharded then, because its parts would count by different meanings. Nil means that they never differ.
 	TablesDiffer func() bool
-	Logger       *slog.Logger
-	Registerer   prometheus.Registerer // may be nil
+	// Unfit names the queriers that have withdrawn, which are never all, and those that do not reach the bucket or the
+	// ingesters at present. It may be nil.
+	Unfit      func() (withdrawn, faulty []string)
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer // may be nil
 }
 
 // Dispatcher is a call.Runner with the methods of a querier. It is safe for concurrent use.
@@ -76,7 +83,7 @@ type Dispatcher struct {
 	call.Methods
 	cfg     Config
 	opts    Options
-	workers func() []Worker
+	all     func() []Worker // including those that have withdrawn
 	queue   *fairqueue.Queue
 	turns   *memory.Turns // for whole-trace lookups
 	metrics *metrics
@@ -91,10 +98,23 @@ type Dispatcher struct {
 func New(cfg Config, workers func() []Worker, o Options) *Dispatcher {
 	o.MaxLiveWork = cmp.Or(o.MaxLiveWork, 16*min(int64(cfg.ShardSpans), math.MaxInt64/16))
 	o.RowGroupRows = cmp.Or(o.RowGroupRows, storage.RowGroupRows)
-	d := &Dispatcher{cfg: cfg, opts: o, workers: workers, turns: memory.NewTurns(), running: map[string]int{}, metrics: newMetrics(o.Registerer)}
+	if o.Unfit == nil {
+		o.Unfit = func() (_, _ []string) { return nil, nil }
+	}
+	d := &Dispatcher{cfg: cfg, opts: o, all: workers, turns: memory.NewTurns(), running: map[string]int{}, metrics: newMetrics(o.Registerer)}
 	d.Runner = d
-	d.queue = fairqueue.New(func() int { return cfg.Concurrency * len(workers()) }, func(string) int { return cfg.TenantConcurrency })
+	d.queue = fairqueue.New(func() int { return cfg.Concurrency * len(d.workers()) }, func(string) int { return cfg.TenantConcurrency })
 	return d
+}
+
+// workers returns the queriers that have not withdrawn. The caller must not modify the result.
+func (d *Dispatcher) workers() []Worker {
+	all := d.all()
+	withdrawn, _ := d.opts.Unfit()
+	if len(withdrawn) == 0 {
+		return all
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(w Worker) bool { return slices.Contains(withdrawn, w.Name) })
 }
 
 // mayHedge reports whether the hedging budget allows another request, and counts it if so.

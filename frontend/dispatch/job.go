@@ -3,10 +3,12 @@ package dispatch
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/internal/cluster/querygrpc"
 	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -43,14 +45,15 @@ type attempts[A any] struct {
 type result[A any] struct {
 	answer A
 	err    error
+	lacks  int // see lacksOf
 }
 
-// start sends the job to another querier, unless none is left or maxAttempts is reached.
-func (a *attempts[A]) start(ctx context.Context) bool {
+// start sends the job to another querier that is not one of except, unless none is left or maxAttempts is reached.
+func (a *attempts[A]) start(ctx context.Context, except ...string) bool {
 	if len(a.tried) == maxAttempts {
 		return false
 	}
-	w, ok := a.dispatcher.pick(a.route, a.tried)
+	w, ok := a.dispatcher.pick(a.route, slices.Concat(a.tried, except))
 	if !ok {
 		return false
 	}
@@ -58,14 +61,20 @@ func (a *attempts[A]) start(ctx context.Context) bool {
 	a.tried = append(a.tried, w.Name)
 	a.running++
 	go func() {
-		answer, err := a.do(ctx, call.To(w.Querier), first)
+		var r result[A]
+		r.answer, r.err = a.do(ctx, call.RunnerFunc(func(ctx context.Context, c call.Call) (any, error) {
+			answer, err := call.To(w.Querier).Run(ctx, c)
+			r.lacks = lacksOf(c.Kind, answer)
+			return answer, err
+		}), first)
 		a.dispatcher.done(w.Name)
-		a.results <- result[A]{answer, err}
+		a.results <- r
 	}()
 	return true
 }
 
-// wait returns the first result. It tries another querier if one is unavailable or slow.
+// wait returns the first result that no other querier could improve. It tries another querier if one is unavailable or
+// slow, or has not read everything.
 func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 	d := a.dispatcher
 	var slow <-chan time.Time
@@ -74,29 +83,52 @@ func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 		defer t.Stop()
 		slow = t.C
 	}
-	var behind <-chan struct{}
+	var behind, settle <-chan struct{}
+	var best *result[A] // of those that lack something
 	for {
 		select {
 		case <-slow:
-			if behind = a.route.behind; behind == nil {
+			if behind = a.route.behind; behind == nil && best == nil {
 				a.hedge(ctx)
 			}
 		case <-behind:
-			behind = nil
-			a.hedge(ctx)
+			if behind = nil; best == nil {
+				a.hedge(ctx)
+			}
+		case <-settle:
+			return best.answer, nil
 		case r := <-a.results:
 			a.running--
-			var gone *querygrpc.Unavailable
-			if !errors.As(r.err, &gone) {
-				return r.answer, r.err
-			}
-			if ctx.Err() != nil {
+			reason := "incomplete"
+			switch gone, isGone := errors.AsType[*querygrpc.Unavailable](r.err); {
+			case isGone && ctx.Err() != nil:
 				return out, context.Cause(ctx)
+			case isGone:
+				d.opts.Logger.Warn("a querier did not respond", "querier", gone.Querier, "err", gone.Err)
+				reason = "unavailable"
+			case r.err != nil && best != nil && !changesPlan(r.err): // such as a limit that only the whole answer exceeds
+				return best.answer, nil
+			case r.err != nil || r.lacks == 0:
+				return r.answer, r.err
+			case best == nil:
+				// The query must have time left to use what there is.
+				patience, cancel := memory.WithHalfTheTime(ctx)
+				defer cancel()
+				best, settle = &r, patience.Done()
+			case r.lacks < best.lacks:
+				best = &r
 			}
-			d.opts.Logger.Warn("a querier did not respond", "querier", gone.Querier, "err", gone.Err)
-			if a.start(ctx) {
-				d.metrics.retries.WithLabelValues("unavailable").Inc()
-			} else if a.running == 0 {
+			var faulty []string
+			if best != nil {
+				_, faulty = d.opts.Unfit()
+			}
+			switch {
+			case ctx.Err() == nil && a.start(ctx, faulty...):
+				d.metrics.retries.WithLabelValues(reason).Inc()
+			case a.running > 0:
+			case best != nil:
+				return best.answer, nil
+			default:
 				return out, &unansweredError{r.err}
 			}
 		}

@@ -25,7 +25,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Buckets: prometheus.ExponentialBuckets(1, 2, 8),
 		}),
 		retries: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "clew_frontend_retries_total", Help: "Query shards that were sent again, by reason: to another querier (slow, unavailable), or because the shards of a query had used different blocks (manifest, failed_block).",
+			Name: "clew_frontend_retries_total", Help: "Query shards that were sent again, by reason: to another querier (slow, unavailable, incomplete), or because the shards of a query had used different blocks (manifest, failed_block).",
 		}, []string{"reason"}),
 		unsharded: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "clew_frontend_unsharded_queries_total",

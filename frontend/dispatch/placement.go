@@ -59,10 +59,13 @@ func (d *Dispatcher) candidates(r route) []Worker {
 // freeJobs is how many jobs a querier may always run, regardless of the load on the others.
 const freeJobs = 4
 
-// pick chooses an untried querier and counts a job for it. It skips a querier whose load is 25% above the
-// average.
+// pick chooses a querier that is not in tried, and counts a job for it. It skips a querier whose load is 25% above
+// the average. One that has withdrawn is the last resort.
 func (d *Dispatcher) pick(r route, tried []string) (w Worker, ok bool) {
 	all := d.candidates(r)
+	if !slices.ContainsFunc(all, func(w Worker) bool { return !slices.Contains(tried, w.Name) }) {
+		all = d.all()
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	total := 1

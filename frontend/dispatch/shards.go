@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"errors"
 	"math/bits"
 	"sync"
 	"time"
@@ -56,6 +57,9 @@ func (d *Dispatcher) workOfScan(ctx context.Context, id tenant.ID, s call.Split)
 		return 0, nil
 	}
 	rows, err := d.Rows(ctx, id, s.Within)
+	if err != nil && ctx.Err() == nil && !errors.As(err, new(*unansweredError)) {
+		return 0, nil // the querier cannot read the manifest, and another one may answer the query
+	}
 	return rows * s.Cost.Span, err
 }
 
