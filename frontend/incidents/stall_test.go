@@ -115,7 +115,8 @@ func TestSlowExplanationsAreNoStallOfPaging(t *testing.T) {
 	})
 }
 
-// The outbox is in the store, so only Alertmanager can be told at once.
+// The outbox is in the store, so only Alertmanager can be told at once. The receivers get the notice of
+// notify.Notifier.WatchStore instead, which does not run here.
 func TestStallWhileTheStoreIsDown(t *testing.T) {
 	inStallLab(t, func(s *stallLab) {
 		s.set(func() { s.storeDown = true })

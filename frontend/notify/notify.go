@@ -7,6 +7,8 @@
 // Alertmanager finds the changes itself. For the other receivers the outbox does, so that whichever process owns
 // the tenant next continues with the same queue. docs/notifications.md describes the behaviour.
 //
+// While the store is down, the receivers get only a notice of that (outage.go).
+//
 // Both paths mask all that a source has not marked as receivers.Verbatim.
 package notify
 
@@ -57,6 +59,8 @@ type Options struct {
 	Multitenancy bool
 	// TenantNames maps tenant IDs to their names in the gateway.
 	TenantNames map[string]string
+	// ExternalLabels are added to the notice of an outage. Sources add them to their own alerts.
+	ExternalLabels map[string]string
 
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
@@ -67,6 +71,8 @@ type Notifier struct {
 	o    Options
 	m    metrics
 	file atomic.Pointer[file]
+	// lastOutage is when the store was last down for long enough that the receivers are told. It may be nil.
+	lastOutage atomic.Pointer[time.Time]
 
 	mu    sync.Mutex
 	feeds map[*Feed]bool // that are running

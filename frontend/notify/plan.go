@@ -107,7 +107,7 @@ func (p *plan) addNew() {
 	}
 	var added []*entry
 	for key, a := range p.offer.alerts {
-		if known[key] || a.Lapsed {
+		if known[key] || a.Lapsed || p.isToldAsOutage(a) {
 			continue
 		}
 		e := &entry{Key: key, Source: p.source.Name, Start: a.StartsAt.UnixMilli(), Details: a.details()}

@@ -1,0 +1,141 @@
+package notify
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/clewtrace/clew/frontend/notify/receivers"
+	"github.com/clewtrace/clew/internal/wait"
+)
+
+// Without the store, no alert can be saved, and so none reaches a receiver. The notice of that needs no store and no
+// tenant, so that a frontend sends it also if it has started during the outage.
+
+const (
+	// An outage is told once it has lasted for outageDelay, and is over once the store has worked for outageCalm.
+	outageDelay, outageCalm = 2 * time.Minute, time.Minute
+	// stallGrace is how long detection may take to resume after an outage. Until then its stall is no news.
+	stallGrace = 5 * time.Minute
+)
+
+// WatchStore tells all receivers of each outage of the store, and of its end, until ctx ends. outage reports whether the
+// store is down, and whether this is the process that says so.
+func (n *Notifier) WatchStore(ctx context.Context, outage func() (down, speaks bool)) {
+	var senders sync.WaitGroup
+	defer senders.Wait()
+	var began, lastDown time.Time
+	var over chan struct{} // nil unless this process is telling of an outage
+	giveUp := func() {}
+	defer func() { giveUp() }()
+	for range wait.Every(ctx, time.Second) {
+		now := time.Now()
+		down, speaks := outage()
+		switch {
+		case down:
+			lastDown = now
+			if began.IsZero() {
+				began = now
+			}
+		case over == nil:
+			began = time.Time{}
+		case now.Sub(lastDown) >= outageCalm:
+			close(over)
+			began, over = time.Time{}, nil
+		}
+		if !down || now.Sub(began) < outageDelay {
+			continue
+		}
+		n.lastOutage.Store(&now)
+		if over != nil || !speaks {
+			continue
+		}
+		giveUp() // a late resolution of the last outage would end this one
+		senders.Wait()
+		n.o.Logger.Error("the store is down, so no alert is sent; telling the receivers", "since", began)
+		over = make(chan struct{})
+		giveUp = n.tellAll(ctx, &senders, n.outageMessage(began), over)
+	}
+}
+
+// tellAll starts a sender for each receiver that has a route, and returns what stops them.
+func (n *Notifier) tellAll(ctx context.Context, senders *sync.WaitGroup, m receivers.Message, over <-chan struct{}) (stop func()) {
+	ctx, stop = context.WithCancel(ctx)
+	f := n.file.Load()
+	for _, r := range f.Receivers {
+		if slices.ContainsFunc(f.Routes, func(route receivers.Route) bool { return slices.Contains(route.Receivers, r.Name) }) {
+			senders.Go(func() { n.tellOutage(ctx, r.Name, m, over) })
+		}
+	}
+	return stop
+}
+
+// tellOutage sends the opening, and the resolution once over is closed.
+func (n *Notifier) tellOutage(ctx context.Context, receiver string, m receivers.Message, over <-chan struct{}) {
+	if !n.insist(ctx, receiver, &m) {
+		return
+	}
+	select {
+	case <-ctx.Done():
+	case <-over:
+		m.EndsAt = time.Now()
+		m.Annotations = map[string]string{"summary": "Clew reaches its bucket again"}
+		n.insist(ctx, receiver, &m)
+	}
+}
+
+// insist sends a message until it arrives. It reports false if the receiver refuses it or is gone, or if ctx ends.
+func (n *Notifier) insist(ctx context.Context, receiver string, m *receivers.Message) (arrived bool) {
+	for backoff := (wait.Backoff{First: firstRetry, Max: lastRetry}); ; {
+		f := n.file.Load()
+		if f.Receiver(receiver) == nil {
+			return false
+		}
+		failure := n.send(ctx, f, receiver, m)
+		if failure == nil {
+			return true
+		}
+		if failure.Refused || !wait.Sleep(ctx, max(backoff.Next(), failure.Pause)) {
+			return false
+		}
+	}
+}
+
+// outageMessage has the labels of a stalled detection. Its key is the same in all processes and outages, so that
+// PagerDuty has one incident if another frontend continues.
+func (n *Notifier) outageMessage(began time.Time) receivers.Message {
+	m := receivers.Message{StartsAt: began, UI: n.o.UIOf("")}
+	m.Link = m.UI + "/"
+	m.Labels = map[string]string{}
+	maps.Copy(m.Labels, n.o.ExternalLabels)
+	maps.Copy(m.Labels, map[string]string{receivers.NameLabel: receivers.IncidentAlert, receivers.KindLabel: receivers.Stalled, receivers.SeverityLabel: "critical"})
+	if n.o.Multitenancy { // a webhook may rely on the label
+		m.Labels["tenant"] = "*"
+	}
+	m.Verbatim.Labels = slices.Sorted(maps.Keys(m.Labels))
+	m.Fingerprint = receivers.Fingerprint(m.Labels)
+	m.Key = keyOf("", "outage", m.UI+" "+m.Fingerprint)
+	m.Annotations = map[string]string{
+		"summary":     "Clew cannot watch your services",
+		"description": "Clew has not reached its bucket since " + began.UTC().Format("2006-01-02 15:04 UTC") + ". No incident and no rule pages anybody until it does.",
+	}
+	return m
+}
+
+// isToldAsOutage reports whether an alert is the stall of detection that an outage has caused, of which the receivers know.
+func (p *plan) isToldAsOutage(a *Alert) bool {
+	last := p.lastOutage.Load()
+	if last == nil || a.Labels[receivers.NameLabel] != receivers.IncidentAlert || a.Labels[receivers.KindLabel] != receivers.Stalled || a.StartsAt.After(*last) {
+		return false
+	}
+	until := last.Add(stallGrace)
+	if a.resolved() {
+		return a.EndsAt.Before(until)
+	}
+	if p.now.Before(until) {
+		p.wakeIn(until.Sub(p.now))
+	}
+	return p.now.Before(until)
+}
