@@ -22,6 +22,7 @@ func (p *process) openBlocks(ctx context.Context) error {
 			return err
 		}
 	}
+	p.stores.Store = p.watched(p.stores.Store)
 	p.atEnd(p.stores.Close)
 	p.background(p.stores.Run)
 	p.manifests, err = manifest.Open(p.stores.Store, manifest.Options{Cluster: p.stores.Cluster, ListMode: p.stores.NoConditions, Shared: p.c.Ring.Enabled, Changed: p.notifier(ring.BlocksChanged),

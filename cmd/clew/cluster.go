@@ -26,6 +26,7 @@ import (
 
 // cluster connects a process to the other members of its ring.
 type cluster struct {
+	name   string // of this member
 	ring   *ring.Ring
 	net    *rpc.Net
 	peers  *peergrpc.Directory
@@ -66,6 +67,10 @@ func (p *process) joinCluster(context.Context) error {
 		o.Incarnation, o.Disk, o.Dir, o.NotReady = self.Incarnation[:], vfs.OS{}, filepath.ToSlash(p.c.DataDir), p.ingester.Ready
 		o.Replaying = p.ingester.Replaying
 	}
+	name, err := p.c.Ring.MemberName()
+	if err != nil {
+		return err
+	}
 	r, err := ring.Open(p.c.Ring, o)
 	if err != nil {
 		return err
@@ -75,7 +80,7 @@ func (p *process) joinCluster(context.Context) error {
 	if p.certs != nil {
 		secure = p.certs.Member(p.c.TLS.ServerName)
 	}
-	c := &cluster{ring: r, log: p.component("roster"), net: rpc.New(rpc.Options{Credentials: secure, MaxMessage: maxMessage(p.c), Version: func() int { return p.writes.Writes().RPC }, Registerer: p.reg})}
+	c := &cluster{name: name, ring: r, log: p.component("roster"), net: rpc.New(rpc.Options{Credentials: secure, MaxMessage: maxMessage(p.c), Version: func() int { return p.writes.Writes().RPC }, Registerer: p.reg})}
 	c.peers = peergrpc.NewDirectory(c.net, r.View, self, own)
 	p.atEnd(c.peers.Close)
 	if p.stores != nil {

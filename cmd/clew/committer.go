@@ -14,16 +14,12 @@ func (p *process) buildCommitter(context.Context) error {
 	if p.cluster == nil {
 		return nil
 	}
-	name, err := p.c.Ring.MemberName()
-	if err != nil {
-		return err
-	}
 	t := committer.NewTransport(p.cluster.net, p.cluster.ring.View, p.stores.Store)
 	p.atEnd(t.Close)
 	if p.hasRole(ring.Ingester) {
 		t.Register(p.cluster.server, p.manifests)
 	}
-	p.forwarder.Store(&committer.Forwarder{Self: name, View: p.cluster.ring.View, Send: t.Send})
+	p.forwarder.Store(&committer.Forwarder{Self: p.cluster.name, View: p.cluster.ring.View, Send: t.Send})
 	return nil
 }
 

@@ -22,11 +22,7 @@ type duties struct {
 func (p *process) buildDuties(context.Context) error {
 	o := duty.Options{Store: p.store, Logger: p.component("duty"), Registerer: p.reg}
 	if p.cluster != nil {
-		name, err := p.c.Ring.MemberName()
-		if err != nil {
-			return err
-		}
-		o.Owns = func(id tenant.ID) bool { return p.cluster.ring.View().First(ring.Frontend, string(id)) == name }
+		o.Owns = func(id tenant.ID) bool { return p.cluster.owns(ring.Frontend, string(id)) }
 	}
 	if p.c.Multitenancy {
 		if o.HearsAll = p.allPeersNotify(ring.SpansArrived); o.HearsAll == nil {

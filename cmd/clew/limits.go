@@ -22,6 +22,7 @@ func (p *process) openLimits(context.Context) error {
 		if p.store, err = stores.OpenBucket(&p.c.Storage, p.reg, p.component("store")); err != nil {
 			return err
 		}
+		p.store = p.watched(p.store)
 		p.atEnd(p.store.Close)
 	}
 	if p.store != nil {

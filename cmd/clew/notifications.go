@@ -19,10 +19,13 @@ func (p *process) buildNotifier(context.Context) error {
 	p.notifications, err = notify.New(notify.Options{
 		Alertmanagers: cfg.Alertmanager.URLs, Poster: client, File: cfg.ReceiversFile, Reload: cfg.Reload,
 		Store: p.store, StoreProblem: func() error { return p.storeProblem("mutes") }, Clock: p.clock,
-		UIOf: cfg.UIOf, Multitenancy: p.c.Multitenancy, TenantNames: cfg.TenantNames, Logger: p.component("notify"), Registerer: p.reg,
+		UIOf: cfg.UIOf, Multitenancy: p.c.Multitenancy, TenantNames: cfg.TenantNames, ExternalLabels: cfg.ExternalLabels, Logger: p.component("notify"), Registerer: p.reg,
 	})
 	if err != nil || cfg.ReceiversFile == "" {
 		return err
+	}
+	if p.bucket != nil { // not a duty, because those wait for a bucket that is down at the start
+		p.background(func(ctx context.Context) error { p.notifications.WatchStore(ctx, p.health.Outage); return nil })
 	}
 	return p.runDuty("ruler.receivers_file", p.notifications.Run)
 }

@@ -49,7 +49,7 @@ func (p *process) openOps(context.Context) error {
 func (o *ops) endpoints() []endpoint {
 	level := loglevel.Handler(o.level, o.log)
 	all := []endpoint{
-		{config.AllRoles, "GET", "/ready", "Readiness. A standalone process is ready once its ports are open. In a ring it may report not ready, so that clients use another process. The text names any problem, and says whether the WAL is being replayed.", http.HandlerFunc(o.ready)},
+		{config.AllRoles, "GET", "/ready", "Readiness. A standalone process is ready once its ports are open. In a ring it may report not ready, so that clients use another process. The text names any problem, and says whether the WAL is being replayed. With ?for=write or ?for=read, it is ready only if it can take spans, or answer queries.", http.HandlerFunc(o.ready)},
 		{config.AllRoles, "GET", "/metrics", "Metrics for Prometheus.", promhttp.HandlerFor(o.reg, promhttp.HandlerOpts{Registry: o.reg.Registry, EnableOpenMetrics: true})},
 		{ring.Distributor, "GET", "/usage_metrics", "Received bytes by the attributes in limits.ingest.usage_dimensions, for Prometheus.", http.HandlerFunc(o.usageMetrics)},
 		{ring.Frontend, "GET", warnings.StoredTenantsPath, "The IDs that logins need to reach all stored data, as JSON. A separate gateway asks for them.", warnings.StoredTenants(o.storedTenants)},

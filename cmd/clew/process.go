@@ -35,6 +35,7 @@ import (
 	"github.com/clewtrace/clew/ingester/upgrade"
 	"github.com/clewtrace/clew/internal/cluster/certs"
 	"github.com/clewtrace/clew/internal/cluster/committer"
+	"github.com/clewtrace/clew/internal/cluster/health"
 	"github.com/clewtrace/clew/internal/cluster/owner"
 	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/internal/memory"
@@ -67,6 +68,8 @@ type process struct {
 	stores    *stores.Stores
 	store     backend.Store     // stores.Store, or just the bucket if the process reads no blocks; may be nil
 	clock     *storeclock.Clock // of store; nil without one
+	bucket    *health.Bucket    // nil without a bucket
+	health    *health.Monitor
 	cache     *block.Cache
 	manifests *manifest.Manifests
 	blocks    *blocklist.List

@@ -105,6 +105,7 @@ func (p *process) build(ctx context.Context) error {
 		{ring.Ingester, p.buildIngester},
 		{ring.Distributor | ring.Frontend, p.refuseHiddenTenants},
 		{config.AllRoles, p.joinCluster},
+		{config.AllRoles, p.watchHealth},
 		{config.BlockRoles, p.buildCommitter},
 		{config.AllRoles, p.setUpSelfTracing},
 		{ring.Distributor, p.buildDistributor},

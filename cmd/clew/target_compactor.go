@@ -27,11 +27,7 @@ func (p *process) buildCompactor(ctx context.Context) error {
 		informed = func() bool { return true } // no other process changes the store
 	}
 	if p.c.Ring.Enabled {
-		name, err := p.c.Ring.MemberName()
-		if err != nil {
-			return err
-		}
-		owns = func(work string) bool { return p.cluster.ring.View().First(ring.Compactor, work) == name }
+		owns = func(work string) bool { return p.cluster.owns(ring.Compactor, work) }
 	}
 	var err error
 	p.compactor, err = compactor.New(p.manifests, p.stores.Store, p.c.Compactor, compactor.Options{

@@ -45,11 +45,7 @@ func (p *process) buildDeleter(context.Context) error {
 		{Place: "rules and alerts", Notes: p.previewRulesDeletion}, {Place: "findings", Notes: previewIncidents},
 		inStore("notifications", notify.PreviewDeletion)}
 	if p.cluster != nil {
-		name, err := p.c.Ring.MemberName()
-		if err != nil {
-			return err
-		}
-		o.Owns = func(id tenant.ID) bool { return p.cluster.ring.View().First(ring.Querier, string(id)) == name }
+		o.Owns = func(id tenant.ID) bool { return p.cluster.owns(ring.Querier, string(id)) }
 		o.Propagation = deleter.ClusterPropagation
 	}
 	p.deleter = deleter.New(p.c.Deletion, o)

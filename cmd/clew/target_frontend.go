@@ -26,7 +26,7 @@ func (p *process) fullQuerier() frontend.FullQuerier {
 	pool := dispatch.NewPool(p.c.Frontend.Queriers, p.cluster.net, p.cluster.queriers, p.cluster.died)
 	p.atEnd(func() error { pool.Close(); return nil })
 	return dispatch.New(p.c.Frontend.Queriers, pool.Workers, dispatch.Options{Metrics: p.c.Querier.MetricsOptions(), MaxMemoryBytes: p.c.Querier.MaxMemoryBytes,
-		TablesDiffer: p.cluster.tablesDiffer, Logger: p.component("frontend"), Registerer: p.reg})
+		TablesDiffer: p.cluster.tablesDiffer, Unfit: p.cluster.unfitQueriers, Logger: p.component("frontend"), Registerer: p.reg})
 }
 
 // buildFrontend builds the UI and the Jaeger, Zipkin, Tempo and Prometheus APIs, and opens their ports.
