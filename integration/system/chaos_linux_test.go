@@ -32,6 +32,7 @@ func TestChaos(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	c := planFleet(t)
+	c.pager = newPager(t, c.network)
 	updated := "" // when; empty: all are of one release
 	if effort.AtLeast(t, effort.Soak) {
 		updated = "no"

@@ -242,7 +242,7 @@ var clocksJump = fault{name: "clocks jump by up to an hour", quorum: true, strik
 
 // faults returns the faults that apply to this fleet, other than bucket faults.
 func (c *fleet) faults() []fault {
-	all := slices.Concat(faults, mistakes)
+	all := slices.Concat(faults, halfBroken, mistakes)
 	if c.clocks > 0 {
 		all = append(all, clocksJump)
 	}
@@ -255,8 +255,10 @@ func (c *fleet) faults() []fault {
 func TestFaults(t *testing.T) {
 	effort.Require(t, effort.Full)
 	t.Parallel()
-	c := newFleet(t)
-	long, some := 3*time.Second, slices.Concat(bucketFaults[:1], faults[:5])
+	c := planFleet(t)
+	c.pager = newPager(t, c.network)
+	c.begin()
+	long, some := 3*time.Second, slices.Concat(bucketFaults[:1], faults[:5], halfBroken[:2])
 	if effort.AtLeast(t, effort.Soak) {
 		long, some = time.Minute, slices.Concat(bucketFaults, c.faults())
 		if c.clocks > 0 { // the campaign with right clocks has the long faults

@@ -42,6 +42,7 @@ type fleet struct {
 	rng     *rand.Rand    // for how far each is
 	flags   []string      // with which its programs are built
 	small   *member       // an ingester with a disk of smallDisk bytes
+	pager   *pager        // nil if the frontends have no rules
 
 	// In a rolling restart, processes switch to any of these releases, if there are any. One process stays
 	// on the oldest.
@@ -252,6 +253,9 @@ func (m *member) arguments() []string {
 
 // command is the member's process, with more arguments that override the usual ones.
 func (m *member) command(more ...string) *exec.Cmd {
+	if p := m.fleet.pager; p != nil && m.target == "frontend" {
+		more = slices.Concat(p.arguments, more)
+	}
 	cmd := m.host.command(m.bin, append(m.arguments(), more...)...)
 	if m.clock != "" {
 		cmd.Env = append(os.Environ(), "CLEW_CLOCK="+string(m.clock))
