@@ -122,7 +122,7 @@ func TestTasksNeedNoDesign(t *testing.T) {
 // TestStartIsRun checks that no block of commands in Start escapes TestPages of integration. That test
 // runs the blocks that are marked sh and are not indented, and wants a reason for each indented command.
 func TestStartIsRun(t *testing.T) {
-	notCommands := []string{"yaml", "json", "js", "go", "csharp", "rust", "toml", "xml", "properties"}
+	notCommands := []string{"yaml", "json", "js", "ts", "go", "csharp", "rust", "toml", "xml", "properties"}
 	blocks := 0
 	for _, p := range pagesOf(t, "Start") {
 		open := false
