@@ -77,7 +77,7 @@ func NewFinder(s *snapshot.Snapshot, scope []int32, r Redactions) *Finder {
 // All returns what was found so far, by the source that has the duplicates. Lists only grow.
 func (f *Finder) All() map[int32][]Found { return f.found }
 
-// Differing returns those of All that have differing copies, by each of their two sources.
+// Differing returns those of All that have differing copies, by each of their two sources, and what FindOutdated has added.
 func (f *Finder) Differing() map[int32][]Found { return f.differing }
 
 // Find compares some sources with all others in the scope. It finds both the duplicates that they
@@ -88,9 +88,6 @@ func (f *Finder) Find(ctx context.Context, sources []int32) (err error) {
 		if f.parts, err = f.s.Parts(ctx, f.scope); err != nil {
 			return err
 		}
-	}
-	if err := f.FindOutdated(ctx, sources); err != nil {
-		return err
 	}
 	var todo []*snapshot.Part
 	var unknown [][]*snapshot.Part
@@ -112,7 +109,7 @@ func (f *Finder) Find(ctx context.Context, sources []int32) (err error) {
 	return nil
 }
 
-// FindOutdated is the part of Find that compares no sources.
+// FindOutdated adds the outdated rows of some sources to Differing.
 func (f *Finder) FindOutdated(ctx context.Context, sources []int32) error {
 	if found, err := f.s.AnyOutdated(ctx, sources); !found || err != nil {
 		return err
@@ -176,9 +173,9 @@ func (f *Finder) add(d Found) {
 	}
 }
 
-// InTraces returns what Find would find for a part in some of its traces, given by their hashes, and perhaps more. It
-// compares no other traces, because proving two spans equal reads all columns of their pages. It needs Snapshot.Parts
-// for all sources, and Snapshot.FindOutdated for that of the part.
+// InTraces returns what Find and FindOutdated would find for a part in some of its traces, given by their hashes, and
+// perhaps more. It compares no other traces, because proving two spans equal reads all columns of their pages. It needs
+// Snapshot.Parts for all sources, and Snapshot.FindOutdated for that of the part.
 func (f *Finder) InTraces(ctx context.Context, p *snapshot.Part, wanted map[uint64]bool) (out []Found, err error) {
 	f.ReadIndex(ctx)
 	add := func(d Found) {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/view"
 )
 
 // The copies of a span may differ, and lie in several sources. The span that counts has each of its values from one of
@@ -82,13 +84,20 @@ func (s *search) withCopies(ctx context.Context, sources []int32) ([][]split.Tra
 	return found, err
 }
 
-// blocksWithCopies returns those of some blocks for which withCopies has traces.
-func (s *search) blocksWithCopies(ctx context.Context, blocks []int32) (needed []int32, err error) {
-	found, err := s.withCopies(ctx, blocks)
-	for k := range found {
-		if len(found[k]) > 0 {
-			needed = append(needed, blocks[k])
-		}
+// keepBlocksWithCopies has a value filter keep the blocks with a span that may have the other wanted values in a copy
+// among some sources. Copies within one block need no such care, because its filter has the values of all. varying is
+// the result of varyingFields, and only may be nil.
+func keepBlocksWithCopies(filter *snapshot.ValueFilter, set *view.Set, sources []int32, varying int, only *traceql.TraceFilter) {
+	if varying < 2 {
+		return
 	}
-	return needed, err
+	filter.KeepIfNeeded(func(ctx context.Context, blocks []int32) (needed []int32, err error) {
+		found, err := set.FindTracesWithCopiesElsewhere(ctx, blocks, sources)
+		for k := range found {
+			if slices.ContainsFunc(found[k], func(t split.Trace) bool { return only.Has(&t.ID) }) {
+				needed = append(needed, blocks[k])
+			}
+		}
+		return needed, err
+	})
 }

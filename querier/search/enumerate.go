@@ -75,16 +75,17 @@ type enumerator struct {
 // Enumerate runs one round. program is the compiled query. Both are nil if e has IDs.
 func Enumerate(ctx context.Context, set *view.Set, e *Enumeration, query *traceql.Query, program *engine.Program) (*Round, error) {
 	began, n, out := time.Now(), &enumerator{Enumeration: e, set: set}, new(Round)
-	var filter *snapshot.ValueFilter
-	if program != nil {
-		n.columns, n.whole, filter = newColumnFinder(set, program), !program.PerSpan(), set.NewValueFilter(program.Wanted())
-		n.columns.mayLoseMatch = varyingFields(query.Pipeline) > 0
-	}
 	sources, err := set.WithSpansIn(ctx, e.Within, snapshot.Encloses)
 	if err != nil {
 		return nil, err
 	}
-	n.inRange = sources
+	var filter *snapshot.ValueFilter
+	if program != nil {
+		varying := varyingFields(query.Pipeline)
+		n.columns, n.whole, filter = newColumnFinder(set, program), !program.PerSpan(), set.NewValueFilter(program.Wanted())
+		n.columns.mayLoseMatch, n.inRange = varying > 0, sources
+		keepBlocksWithCopies(filter, set, sources, varying, nil)
+	}
 	var live, blocks []int32
 	for _, i := range sources {
 		switch out.Spans += int64(set.Sources[i].Bounds.Spans); {
@@ -196,9 +197,6 @@ func (n *enumerator) search(ctx context.Context, sources, group []int32) (err er
 // onlyJudgedWhole returns the traces of a group whose fragments do not show whether they match: those with differing
 // copies, which it also sets as withCopies, and the straddling ones. The value filter has left some sources of the group.
 func (n *enumerator) onlyJudgedWhole(ctx context.Context, sources, group []int32) (list []split.Trace, err error) {
-	if wanted := n.columns.program.Wanted(); wanted != nil && len(wanted.Hashes()) > 1 { // copies may have the values in different blocks
-		sources = group
-	}
 	var found [][]split.Trace
 	if n.columns.mayLoseMatch {
 		found, err = n.set.FindTracesWithCopies(ctx, sources, n.inRange)

@@ -79,7 +79,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 		return nil, err
 	}
 	set.PrefetchIndexes(ctx)
-	s.filter.KeepIfNeeded(s.blocksWithCopies)
+	keepBlocksWithCopies(s.filter, set, s.inRange, s.varying, s.only)
 	s.asked, s.verified = map[int32]*asked{}, map[trace.ID]bool{}
 	var pending []split.Trace // matches that are not verified yet
 	tried, total := int64(0), set.SpansInBlocks(unread)

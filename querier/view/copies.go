@@ -28,6 +28,9 @@ import (
 // findCopies compares some sources with all others of the pass. Queriers that share a query by block cannot hide each
 // other's rows, so differing copies end such a query.
 func (s *Set) findCopies(ctx context.Context, sources []int32) error {
+	if err := s.duplicates.FindOutdated(ctx, sources); err != nil {
+		return err
+	}
 	if err := s.duplicates.Find(ctx, sources); err != nil {
 		return err
 	}
@@ -273,6 +276,27 @@ func (s *Set) TracesWithCopies(ctx context.Context, sources []int32) ([][]split.
 
 // FindTracesWithCopies is TracesWithCopies for a query that prepares no sources. It compares them with those among others.
 func (s *Set) FindTracesWithCopies(ctx context.Context, sources, others []int32) ([][]split.Trace, error) {
+	f, err := s.compareWith(ctx, sources, others)
+	if err == nil {
+		err = f.FindOutdated(ctx, sources)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.locateCopies(ctx, f, sources)
+}
+
+// FindTracesWithCopiesElsewhere is FindTracesWithCopies without the outdated rows, whose search reads whole blocks.
+func (s *Set) FindTracesWithCopiesElsewhere(ctx context.Context, sources, others []int32) ([][]split.Trace, error) {
+	f, err := s.compareWith(ctx, sources, others)
+	if err != nil {
+		return nil, err
+	}
+	return s.locateCopies(ctx, f, sources)
+}
+
+// compareWith returns a Finder that has compared some sources with those among others.
+func (s *Set) compareWith(ctx context.Context, sources, others []int32) (*dedup.Finder, error) {
 	overlaps := func(a, b int32) bool {
 		return a != b && snapshot.StartsOf(&s.Sources[a].Bounds).Overlaps(snapshot.StartsOf(&s.Sources[b].Bounds))
 	}
@@ -291,15 +315,10 @@ func (s *Set) FindTracesWithCopies(ctx context.Context, sources, others []int32)
 	slices.Sort(scope)
 	f := dedup.NewFinder(s.Snapshot, slices.Compact(scope), &s.redactions)
 	f.OfAllShards = true
-	if len(compared) > 0 {
-		if err := f.Find(ctx, compared); err != nil {
-			return nil, err
-		}
+	if len(compared) == 0 {
+		return f, nil
 	}
-	if err := f.FindOutdated(ctx, sources); err != nil {
-		return nil, err
-	}
-	return s.locateCopies(ctx, f, sources)
+	return f, f.Find(ctx, compared)
 }
 
 func (s *Set) locateCopies(ctx context.Context, f *dedup.Finder, sources []int32) ([][]split.Trace, error) {

@@ -33,7 +33,7 @@ func (s *Set) prepareTraces(ctx context.Context, sources []int32) error {
 	if err := s.Split.Find(ctx, s.InPass()); err != nil {
 		return err
 	}
-	if err := s.FindOutdated(ctx, sources); err != nil {
+	if err := s.duplicates.FindOutdated(ctx, sources); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(sources, func(i int32) bool { return s.Split.Digest(i) != cache.Digest{} }) {
