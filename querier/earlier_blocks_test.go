@@ -40,9 +40,9 @@ func TestReleasedBlockWithCopies(t *testing.T) {
 	checkAssembly(t, newQuerier(sets{}, blocks), pushed)
 }
 
-// TestUncheckedBlocksAreNamed has more spans in blocks of 0.6.0 than one query may check for copies.
-func TestUncheckedBlocksAreNamed(t *testing.T) {
-	const jobs, earlier = 1100, 3
+// withUncheckedBlocks returns a querier with some blocks of 0.6.0, of which a query may check one for copies. Each
+// has two copies of the span of each job.
+func withUncheckedBlocks(t *testing.T, earlier, jobs int) *querier.Querier {
 	rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 	for b := range earlier {
 		var sent []*oSpan
@@ -55,7 +55,27 @@ func TestUncheckedBlocksAreNamed(t *testing.T) {
 	}
 	cfg := querier.DefaultConfig()
 	cfg.MaxReadBytes = 1 << 20 // for the spans of one block
-	q := querier.New(cfg, sets{}, blocks, querier.Options{})
+	return querier.New(cfg, sets{}, blocks, querier.Options{})
+}
+
+// TestUncheckedBlocksSpareListsAndRareValues asks what needs no check of all blocks.
+func TestUncheckedBlocksSpareListsAndRareValues(t *testing.T) {
+	q := withUncheckedBlocks(t, 6, 1100)
+	if list, c, err := q.Operations(t.Context(), tenant.Single, "jobs"); err != nil || !c.Complete() || len(list) != 1 {
+		t.Errorf("the operations are %v, without %v: %v", list, c.Failed, err)
+	}
+	for _, query := range []string{`{ span.user = "ann" || span.user = "bob" }`, `{ span.user = "ann" && span.plan = "free" }`} {
+		a, err := q.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: parse(t, query), Limit: 10})
+		if err != nil || !a.Complete() || len(a.Traces) > 0 {
+			t.Errorf("%s finds %+v, %v", query, a, err)
+		}
+	}
+}
+
+// TestUncheckedBlocksAreNamed has more spans in blocks of 0.6.0 than one query may check for copies.
+func TestUncheckedBlocksAreNamed(t *testing.T) {
+	const jobs, earlier = 1100, 3
+	q := withUncheckedBlocks(t, earlier, jobs)
 	for asked := 1; asked <= earlier+1; asked++ {
 		req := allMinutes(rollups.Operations)
 		req.Explain = true

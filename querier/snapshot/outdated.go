@@ -68,10 +68,15 @@ func (s *Snapshot) IsOutdated(id *trace.ID) bool {
 	return len(s.outdated.traces) > 0 && s.HasOutdated(traceindex.Hash(id))
 }
 
+// MaxChecked is about how many spans a query may check for outdated rows.
+func (s *Snapshot) MaxChecked() int64 {
+	limit, _ := s.readLimit()
+	return int64(limit) / readLimitPerChecked
+}
+
 // FindOutdated finds the outdated rows of some sources. If that would cost too much, the answer says so.
 func (s *Snapshot) FindOutdated(ctx context.Context, sources []int32) error {
 	o := &s.outdated
-	limit, _ := s.readLimit()
 	var toCheck []int32
 	for _, i := range sources {
 		if _, considered := o.bySource[i]; considered || !s.MayBeOutdated(i) || s.Sources[i].Failed {
@@ -84,7 +89,7 @@ func (s *Snapshot) FindOutdated(ctx context.Context, sources []int32) error {
 		switch found, ok := cachedOutdated.Get(s.Cache, s.outdatedKey(i)); {
 		case ok:
 			s.addOutdated(ctx, i, found)
-		case o.checked > int64(limit)/readLimitPerChecked || s.NearlyOver(ctx):
+		case o.checked > s.MaxChecked() || s.NearlyOver(ctx):
 			o.unknown = true
 			s.NameMissing(storage.Failure(earlierBlocks, storage.ErrAskAgain))
 		default:

@@ -13,18 +13,27 @@ import (
 
 // A list of values must not have one that the merged span has overruled. Equal copies do no harm to it.
 
-// maxListsCompare is the number of sources, the newest, among which a pass over Values looks for copies. Clients ask for
-// lists of the whole retention, and expect them at once.
-const maxListsCompare = 500
+// Clients ask for lists of the whole retention, and expect them at once. A pass over Values therefore looks for copies
+// only in the newest sources.
+const (
+	maxListsCompare = 500 // sources
+	// listsCheckOneIn is the part of Snapshot.MaxChecked that is for lists. By default that is 4 million spans.
+	listsCheckOneIn = 8
+)
 
-// newestOf returns at most n of some sources.
-func (s *Set) newestOf(sources []int32, n int) []int32 {
-	if len(sources) <= n {
-		return sources
-	}
-	return slices.SortedStableFunc(slices.Values(sources), func(a, b int32) int {
+// comparedForLists returns those of some sources among which a pass over Values looks for copies.
+func (s *Set) comparedForLists(sources []int32) []int32 {
+	newest := slices.SortedStableFunc(slices.Values(sources), func(a, b int32) int {
 		return cmp.Compare(s.Sources[b].Bounds.MaxStart, s.Sources[a].Bounds.MaxStart)
-	})[:n]
+	})
+	left := s.MaxChecked() / listsCheckOneIn
+	return slices.DeleteFunc(newest[:min(len(newest), maxListsCompare)], func(i int32) bool {
+		if !s.MayBeOutdated(i) {
+			return false
+		}
+		left -= int64(s.Sources[i].Bounds.Spans)
+		return left < 0
+	})
 }
 
 // prepareValues is Prepare for a pass over Values. It compares both parts of a block, because they share its lists.

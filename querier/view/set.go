@@ -110,7 +110,7 @@ func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer fu
 func (s *Set) Begin(unit Unit, sources []int32) {
 	s.unit, s.pass, s.compared = unit, sources, sources
 	if unit == Values {
-		s.compared = s.newestOf(sources, maxListsCompare)
+		s.compared = s.comparedForLists(sources)
 	}
 	s.duplicates = dedup.NewFinder(s.Snapshot, s.compared, &s.redactions)
 	s.prepared, s.repeated, s.reliedOn = map[int32]prepared{}, repeatedTraces{}, map[int32]bool{}
