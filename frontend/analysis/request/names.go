@@ -66,6 +66,13 @@ func (s *span) path() string {
 	return target
 }
 
+// mayServe reports whether a span without a path may have had one. The path of an RPC ends with its method.
+func (s *span) mayServe(path string) bool {
+	isRPC := s.first(semconv.RPCStatus) != ""
+	method := path[strings.LastIndexByte(path, '/')+1:]
+	return !isRPC || method != "" && strings.HasSuffix(s.operation, method)
+}
+
 // isSamePath allows for a prefix that a proxy has added or removed.
 func isSamePath(a, b string) bool {
 	if len(a) < len(b) {

@@ -225,6 +225,6 @@ func (s *span) passesOn(server *span, calls []*span) bool {
 		return true
 	}
 	areAttempts := !slices.ContainsFunc(calls, func(o *span) bool { return o.operation != calls[0].operation || o.path() != calls[0].path() })
-	mayBeSamePath := own == "" || forwarded == ""
+	mayBeSamePath := own == "" || forwarded == "" && server.mayServe(own)
 	return areAttempts && (s.isNamedGateway() || mayBeSamePath && (isBare(s.operation) || isCatchAll(s.operation)))
 }
