@@ -79,14 +79,7 @@ func Link(list []Span, matches []spans.Span) {
 // An Ending returns the outcome and the code of the i-th span of a trace. s is its decoded form.
 type Ending func(i int, s ptrace.Span) (derived.Outcome, derived.Code)
 
-// OfTrace applies the rule to a whole trace. The indexes are those of t.Spans.
-func OfTrace(t *trace.Trace, endingOf Ending) *Trace {
-	var tree spans.Tree
-	tree.LinkTrace(t)
-	return OfTree(t, &tree, endingOf)
-}
-
-// OfTree is OfTrace for a caller that has the tree of the trace.
+// OfTree applies the rule to a whole trace and its tree. The indexes are those of t.Spans.
 func OfTree(t *trace.Trace, tree *spans.Tree, endingOf Ending) *Trace {
 	all := make([]int32, len(t.Spans))
 	for i := range all {
