@@ -42,13 +42,20 @@ func JobFields() string {
 	return strings.Join(append(attributesOf(keys), "kind", "instrumentation:name"), ", ")
 }
 
-// MayBeDue returns a condition that holds for all spans with a Job.Due.
+// MayBeDue returns a condition that holds for all spans with a Job.Due. It asks for all attributes that a dialect needs,
+// because the one with the time may be the ID that every broker gives its messages.
 func MayBeDue() string {
-	var keys []string
-	for _, m := range dialect.Current().Giving(dialect.Due) {
-		keys = append(keys, m.Key)
+	var alternatives []string
+	for d, m := range dialect.Current().Giving(dialect.Due) {
+		keys := []string{m.Key}
+		for _, t := range d.When {
+			if t.Field.Of == storage.OfSpan && !t.Not {
+				keys = append(keys, t.Field.Key)
+			}
+		}
+		alternatives = append(alternatives, "("+strings.Join(attributesOf(keys), " != nil && ")+" != nil)")
 	}
-	return "(" + strings.Join(attributesOf(keys), " != nil || ") + " != nil)"
+	return "(" + strings.Join(alternatives, " || ") + ")"
 }
 
 // attributesOf returns the distinct fields for some keys of span attributes.
