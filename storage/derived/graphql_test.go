@@ -105,6 +105,8 @@ func TestOutcomesOfGraphQL(t *testing.T) {
 		"errors of both sides":                 "http .op=failed ..field!GraphQLError=refused ..field!TypeError=failed",
 		"a framework's span of the resolver":   "http .op=refused ..field!GraphQLError ...work!GraphQLError=refused",
 		"a hook marks every error":             "http .op!=refused ..field!GraphQLError",
+		"a hook records an unhandled error":    "http=failed .op!GraphQLError=failed ..field!TypeError=failed",
+		"a hook records the client's error":    "http .op!GraphQLError=refused ..field!GraphQLError",
 		"an error without a type":              "http .serverOp!=failed",
 		"without a type, after a refusal":      "http .serverOp!=refused ..field ...call402",
 		"the server calls it the client's":     "http .spring=refused ..field!CardDeclined=refused ...call402",

@@ -165,6 +165,13 @@ var graphQLErrors = []Dialect{
 		Means:   []Meaning{blames(Unhandled)},
 	},
 	{
+		// A hook that records the errors of a result would otherwise turn every outage into a refusal.
+		Library: "The result of an operation wraps every error in a GraphQLError",
+		Shown:   "https://github.com/graphql/graphql-js/blob/16.x.x/src/error/locatedError.ts",
+		When:    []Test{has("graphql.operation.type"), not(has(fieldPath)), thrown("*GraphQLError")},
+		Means:   []Meaning{blames(Unclear)},
+	},
+	{
 		Library: "A resolver raises the GraphQL library's own error for its client", Shown: apollo,
 		When:  []Test{thrown("*GraphQLError", "*GraphQLException", "GraphQL::ExecutionError", "UserInputError", "AuthenticationError", "ForbiddenError")},
 		Means: []Meaning{blames(Deliberate)},

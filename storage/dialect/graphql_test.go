@@ -141,6 +141,11 @@ var _ = cases(
 		misses:  []string{"Internal query Cart | scope: graphql | error:"},
 	},
 	rowCase{
+		row:     "The result of an operation",
+		matches: []string{"Internal mutation Pay | graphql.operation.type=mutation | error: | event.exception.type=GraphQLError"},
+		misses:  []string{failedResolver + " | graphql.operation.type=mutation | event.exception.type=GraphQLError"},
+	},
+	rowCase{
 		row: "A resolver raises",
 		matches: []string{
 			failedResolver + " | event.exception.type=GraphQLError",
