@@ -64,7 +64,7 @@ var graphQLSpans = []Dialect{
 	},
 	{
 		Library: "The GraphQL instrumentations of Node and Ruby give no status to a document that is rejected", Shown: apollo,
-		When:  []Test{named("graphql.parse", "graphql.validate"), event("*")},
+		When:  []Test{named("graphql.parse", "graphql.validate"), event("exception", "graphql.validation.error")},
 		Means: []Meaning{asError},
 	},
 	{

@@ -45,7 +45,7 @@ var _ = cases(
 	rowCase{
 		row:     "The GraphQL instrumentations of Node and Ruby",
 		matches: []string{"Internal graphql.parse | event: exception", "Internal graphql.validate | event: graphql.validation.error"},
-		misses:  []string{"Internal graphql.validate", "Internal graphql.validateSchema | event: exception"},
+		misses:  []string{"Internal graphql.validate | event: the query costs 12", "Internal graphql.validateSchema | event: exception"},
 	},
 	rowCase{
 		row:     "Spring for GraphQL has the errors",

@@ -74,8 +74,8 @@ func message(texts ...string) Test {
 	return Test{Field: storage.Field{Of: storage.OfStatusMessage}, Values: texts}
 }
 
-func event(name string) Test {
-	return Test{Field: storage.Field{Of: storage.OfEventName}, Values: []string{name}}
+func event(names ...string) Test {
+	return Test{Field: storage.Field{Of: storage.OfEventName}, Values: names}
 }
 
 // thrown tests the types of a span's exceptions, and thrownWith their messages.
