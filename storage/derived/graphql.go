@@ -164,8 +164,8 @@ func (j *jury) decideStep(row int) {
 	}
 	j.impose(row, outcome)
 	owner := j.seats[row].operation
-	if owner == noRow {
-		owner = j.seats[row].carrier
+	if carrier := j.seats[row].carrier; owner == noRow && carrier != noRow && j.onlyCarries(int(carrier)) {
+		owner = carrier
 	}
 	if owner != noRow {
 		j.seats[owner].within |= outcome
