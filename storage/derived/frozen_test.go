@@ -43,16 +43,9 @@ func mixedSpans(rng *rand.Rand, n int) []example {
 var mixedPatterns = []string{"/users/{name}", `(import|export) \S+$ => \1 {file}`, `^GET /Home.* => $0`}
 
 // TestResultsAreThoseOfTheirID compares with what 0.6.0 has computed. Blocks and other processes rely on an ID standing for the
-// same results, so a change needs a new operationsVersion. The functions are also tried without dialects, because a
-// corrected table has an ID of its own.
+// same results, so a change needs a new operationsVersion. The functions are tried without dialects, because each
+// table has an ID of its own.
 func TestResultsAreThoseOfTheirID(t *testing.T) {
-	const released = "4.2"
-	if FactsID() == released {
-		checkOperations(t)
-		if got := digestOfFacts(t); got != "800a2d62bd3a4625" {
-			t.Errorf("with the table of 0.6.0, the facts have the digest %s", got)
-		}
-	}
 	t.Cleanup(useDialects(nil))
 	checkOperations(t)
 	if got := digestOfFacts(t); got != "4387107a8ebbb367" {

@@ -7,12 +7,6 @@ import (
 	"math"
 )
 
-// The table of 0.6.0 has a number, by which its blocks and its processes know it.
-const (
-	releasedDigest = 0x98b38212e681bfb0
-	releasedID     = 2
-)
-
 // firstComputedID is above all that a manifest of 0.6.0 can hold. That release takes a higher number for a later table, and
 // leaves its blocks alone while a process announces a number that is at least as high as the manifest's.
 const firstComputedID = math.MaxUint16 + 1
@@ -20,12 +14,7 @@ const firstComputedID = math.MaxUint16 + 1
 // ID identifies all of this package on which the counts of blocks depend. It is positive and fits 31 bits. IDs have no order.
 func (t *Table) ID() int { return t.id }
 
-func idOf(digest uint64) int {
-	if digest == releasedDigest {
-		return releasedID
-	}
-	return firstComputedID + int(digest%(math.MaxInt32-firstComputedID))
-}
+func idOf(digest uint64) int { return firstComputedID + int(digest%(math.MaxInt32-firstComputedID)) }
 
 // digestOf covers what some rows do, in their order, and how the callees of proxies are named. It leaves out Library and Shown.
 func digestOf(rows []Dialect) uint64 {
