@@ -1,7 +1,7 @@
 package derived
 
-// Facts is a set of things that a span says about itself, and for GraphQL about its request (graphql.go). Rollups store them, and do not interpret them: package
-// traffic decides what counts when they are read. storage/FORMAT.md defines each fact exactly.
+// Facts is a set of things that a span says about itself, and for GraphQL about its request (graphql.go). Rollups store them,
+// and do not interpret them: package traffic decides what counts when they are read. storage/FORMAT.md defines each fact exactly.
 type Facts uint64
 
 // The facts. The numbers are part of the block format.

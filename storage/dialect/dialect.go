@@ -4,9 +4,9 @@
 //
 //	span ─► Table.Span, Table.Batch ─► package derived ─► operation, stage, facts, outcome
 //
-// The rows are in one file for each ecosystem or kind of library. To add or correct one, edit it: nothing else is needed. The table's content
-// gives it its ID, which is part of the ID of derived.Rules. Queries then scan the blocks that another table has counted,
-// and the compactor counts them again once all processes have the same table. No older table is kept.
+// The rows are in one file for each ecosystem or kind of library. To add or correct one, edit it and its rowCase. The table's
+// content gives it its ID, which is part of the ID of derived.Rules. Queries then scan the blocks that another table has
+// counted, and the compactor counts them again once all processes have the same table. No older table is kept.
 package dialect
 
 import (

@@ -119,7 +119,7 @@ var Wordings = map[string]string{
 	"newOperation":    "Most of the $1 calls ${have|had} the operation $2, which had no calls before.",
 	"responseFlags":   "The response flags say that $1.",
 	"probesFail":      "The probes of $1 ${keep|kept} failing.",
-	"graphQL":         "The GraphQL operations that ${fail|failed} include $1.",
+	"graphQL":         "The GraphQL operations that ${fail|failed} include $1.", // only stored incidents have it
 	"timeout":         "Calls ${are|were} cancelled after a timeout, for example after $1.",
 	"silentToo":       "Within minutes, $1 fell silent too.",
 	"stoppedInTurn":   "They stopped one after another, within $1.",
