@@ -46,7 +46,7 @@ type seat struct {
 const noRow = -1
 
 func needsBlame(work signs, facts Facts) bool {
-	return work.has(signs(GraphQLOperation)|hasFieldPath) && hasPlainError(facts)
+	return work.has(signs(GraphQLOperation)|hasFieldPath|isClient) && hasPlainError(facts)
 }
 
 func hasPlainError(f Facts) bool { return f.Has(Failed) && f.Code() == 0 }
@@ -104,7 +104,8 @@ func (j *jury) decide(row int) {
 	own := j.facts[row]
 	switch {
 	case j.work[row].has(isClient):
-		s.trouble = troubleOf(own)
+		isConflict := hasPlainError(own) && textIn(j.blameOf(row)) == dialect.Conflict
+		s.trouble = troubleOf(own).when(!isConflict)
 	case int(s.carrier) == row:
 		j.takeFromWithin(row)
 		s.trouble = troubleOf(own)

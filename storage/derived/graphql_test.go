@@ -2,6 +2,8 @@ package derived
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -27,6 +29,7 @@ var graphQLWords = map[string]string{
 	"item":     "Internal graphql.resolve items.1.price | graphql.field.path=items.1.price",
 	"validate": "Internal GraphQL Validate",
 	"work":     "Internal Shop.pay",
+	"insert":   "Client INSERT | db.system.name=postgresql",
 	"call200":  "Client POST | http.response.status_code=200",
 	"call402":  "Client POST | http.response.status_code=402",
 	"call503":  "Client POST | http.response.status_code=503",
@@ -50,6 +53,7 @@ func treeOf(t *testing.T, words []string) *spans {
 		above = append(above, byte(i+1))
 		if hasError {
 			s.Status().SetCode(ptrace.StatusCodeError)
+			s.Status().SetMessage(map[string]string{"23505": "duplicate key value"}[thrown])
 		}
 		if thrown != "" {
 			e := s.Events().AppendEmpty()
@@ -99,6 +103,9 @@ func TestOutcomesOfGraphQL(t *testing.T) {
 		"a callee's refusal is passed on":      "http=refused .op=refused ..field!GraphQLError=refused ...call402",
 		"an unhandled error after a refusal":   "http .op=failed ..field!TypeError ...call402",
 		"a callee's failure is passed on":      "http .op=failed ..field!GraphQLError=failed ...call503 ...call200",
+		"an address is taken":                  "http .op=refused ..field!GraphQLError ...insert!23505=failed",
+		"a conflict is not handled":            "http .op=failed ..field!23505 ...insert!23505",
+		"the database is down":                 "http .op=failed ..field!GraphQLError ...insert!ECONNREFUSED",
 		"a retry is refused":                   "http .op=refused ..field!GraphQLError ...call503=failed ...call402",
 		"a failed call is handled":             "http .op=ok ..field=ok ...call503=failed",
 		"a failed step is handled":             "http .op=ok ..field=ok ...work!TypeError=failed",
@@ -147,17 +154,34 @@ func TestResolverWithoutItsRequestIsStray(t *testing.T) {
 	}
 }
 
+func randomGraphQL(rng *rand.Rand) (words []string) {
+	names := strings.Fields("http http400 http500 page404 op op serverOp spring field field field item validate work insert call200 call402 call503")
+	errors := []string{"", "", "", "", "!", "!TypeError", "!GraphQLError", "!23505"}
+	for depth := 0; len(words) < 12; depth = rng.IntN(depth + 2) {
+		words = append(words, strings.Repeat(".", depth)+names[rng.IntN(len(names))]+errors[rng.IntN(len(errors))])
+	}
+	return words
+}
+
 func TestReadersAgreeOnGraphQL(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	names := strings.Fields("http http400 http500 page404 op op serverOp spring field field field item validate work call200 call402 call503")
-	errors := []string{"", "", "", "!", "!TypeError", "!GraphQLError"}
 	for range 300 {
-		var words []string
-		for depth := 0; len(words) < 12; depth = rng.IntN(depth + 2) {
-			words = append(words, strings.Repeat(".", depth)+names[rng.IntN(len(names))]+errors[rng.IntN(len(errors))])
-		}
+		words := randomGraphQL(rng)
 		if treeOf(t, words).judged(t); t.Failed() {
 			t.Fatal(words)
 		}
+	}
+}
+
+// TestGraphQLResultsAreThoseOfTheirID is TestResultsAreThoseOfTheirID for the rules that see several spans. Blocks keep
+// their counts while the ID stays, so a change of these rules needs a new operationsVersion.
+func TestGraphQLResultsAreThoseOfTheirID(t *testing.T) {
+	t.Cleanup(useDialects(nil))
+	rng, results := rand.New(rand.NewPCG(9, 10)), sha256.New()
+	for range 300 {
+		fmt.Fprintln(results, treeOf(t, randomGraphQL(rng)).judged(t))
+	}
+	if got := fmt.Sprintf("%.8x", results.Sum(nil)); got != "1ad95f597e09b585" {
+		t.Errorf("the facts have the digest %s", got)
 	}
 }

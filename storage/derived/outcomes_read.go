@@ -54,7 +54,7 @@ func ReadOutcomes(ctx context.Context, b storage.Batch) (Ends, error) {
 			return Ends{}, 0, err
 		}
 		if needsAll {
-			facts, err := computeFacts(ctx, b, anyKind)
+			facts, err := computeFacts(storage.WithFields(ctx, factFields), b, anyKind)
 			return Ends{Facts: facts}, 8 * len(facts), err
 		}
 		r := &endReader{sent: b, batch: Conventional(b), marked: storage.NewBitmap(b.Rows())}

@@ -64,7 +64,7 @@ var (
 	Late = trait("late")
 	// Executes says that the span is that of a GraphQL operation.
 	Executes = trait("executes")
-	// Blame says what the error of a GraphQL operation or resolver is, such as Unhandled. It is read for no other spans.
+	// Blame says what the error of a GraphQL operation, a resolver or a call is, such as Unhandled. Only GraphQL depends on it.
 	Blame = trait("blame")
 	// Stage has the name of a stage, such as "part".
 	Stage = trait("stage")

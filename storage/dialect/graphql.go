@@ -10,6 +10,8 @@ const (
 	Deliberate = "deliberate"
 	// Unclear is an error that may be either.
 	Unclear = "unclear"
+	// Conflict is the error of a call whose data exists already. It is no sign of an outage.
+	Conflict = "conflict"
 )
 
 const (
@@ -81,6 +83,11 @@ var graphQLSpans = []Dialect{
 
 // graphQLErrors give Blame. The first row that matches decides, so a library's errors of the server come before its others.
 var graphQLErrors = []Dialect{
+	{
+		Library: "Drivers mark a statement that violates a unique key like any other error", Shown: "prisma-pg",
+		When:  []Test{isClient, message("*duplicate key*", "*Duplicate entry*", "*UNIQUE constraint failed*")},
+		Means: []Meaning{blames(Conflict)},
+	},
 	{
 		Library: "Spring for GraphQL names an unhandled error", Shown: "spring-graphql",
 		When:  []Test{has(springOutcome, "INTERNAL_ERROR")},

@@ -58,6 +58,11 @@ var _ = cases(
 		misses:  []string{springOperation + " | graphql.operation.name=Pay"},
 	},
 	rowCase{
+		row:     "Drivers mark",
+		matches: []string{`Client INSERT | error: duplicate key value violates unique constraint "users_email_key"`},
+		misses:  []string{"Client INSERT | error: connection refused", failedResolver + " duplicate key value"},
+	},
+	rowCase{
 		row:     "Spring for GraphQL names",
 		matches: []string{springOperation + " | graphql.outcome=INTERNAL_ERROR"},
 		misses:  []string{springOperation},

@@ -100,6 +100,21 @@ const (
 	OldCodeFile      = "code.filepath"
 )
 
+// The keys that dialects and remedies give to spans.
+const (
+	ServerAddress = "server.address"
+	DBSystemName  = "db.system.name"
+	DBQueryText   = "db.query.text"
+
+	DestinationName = "messaging.destination.name"
+	JobID           = "messaging.message.id"
+	OldJobID        = "messaging.message_id"
+
+	GraphQLOperationType = "graphql.operation.type"
+	GraphQLOperationName = "graphql.operation.name"
+	GraphQLFieldPath     = "graphql.field.path"
+)
+
 // Facts of calls.
 var (
 	// HTTPStatus decides whether a call has failed, so it must equal the frozen list of package rollups.

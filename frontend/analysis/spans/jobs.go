@@ -24,8 +24,8 @@ type Job struct {
 
 // The current and the earlier key of a message's ID.
 var (
-	messageID    = storage.Field{Of: storage.OfSpan, Key: "messaging.message.id"}
-	oldMessageID = storage.Field{Of: storage.OfSpan, Key: "messaging.message_id"}
+	messageID    = storage.Field{Of: storage.OfSpan, Key: semconv.JobID}
+	oldMessageID = storage.Field{Of: storage.OfSpan, Key: semconv.OldJobID}
 )
 
 // JobFields returns what a query must select for Span.Job. It includes the kind.

@@ -125,7 +125,10 @@ func (tr *Tree) Like(other *Tree) *Tree {
 // the same proxies carry both requests, and otherwise the subtrees of the calls. The second is nil if b lacks the call.
 func (t *Typical) Pair(a, b *Tree) (_, _ *Tree) {
 	isRequest := b.span(b.request).ID == t.Span
-	if a.request != a.root && isRequest && a.operation(a.root) == b.operation(b.root) {
+	switch {
+	case a.request == a.root: // its spans without a parent stay
+		return a, b.Below(t.Span)
+	case isRequest && a.operation(a.root) == b.operation(b.root):
 		return a, b
 	}
 	return a.from(a.request), b.Below(t.Span)
