@@ -41,7 +41,8 @@ type view struct {
 
 // warningsOf returns the warnings about a rule that do not depend on its last evaluation.
 func (v *view) warningsOf(rule *rulefile.Rule) []string {
-	return slices.Concat(v.rules.check(v.metrics).warnings[rule], v.state.vanishedAmong(vanished.OfRule(rule, v.metrics), rule.Requests))
+	return slices.Concat(v.rules.check(v.metrics).warnings[rule], v.state.vanishedAmong(vanished.OfRule(rule, v.metrics), rule.Requests),
+		v.state.blindness(failuresOfRule(v.rules.Set, rule, v.metrics), blindAlert))
 }
 
 // formerNamesOf says why a *rulefile.Rule or a *rulefile.Objective is not healthy although it is evaluated, or returns "".

@@ -75,7 +75,7 @@ func (v *view) objective(o *rulefile.Objective) objectiveJSON {
 	}
 	out := objectiveJSON{Name: o.Name, Service: o.Service, Operation: o.SpanName, NormalizedOperation: o.Operation, Kinds: o.Kinds.Names(), Target: o.Target, FasterThanSeconds: o.FasterThan.Seconds(),
 		Environment: o.Environment, Requests: o.Requests, IgnoreErrors: o.IgnoreErrors, Window: model.Duration(o.Window).String(), Labels: o.Labels, Alerts: alertsJSON(alerts)}
-	out.Warnings = v.state.silenceOf(o)
+	out.Warnings = append(v.state.silenceOf(o), v.state.blindness(failuresOfObjective(o), blindObjective)...)
 	if problem := v.formerNamesOf(o); problem != "" {
 		out.Warnings = append(out.Warnings, problem)
 	}

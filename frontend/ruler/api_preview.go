@@ -21,7 +21,13 @@ func (a *WebAPI) Preview(ctx context.Context, id tenant.ID, body []byte) (any, e
 	if err != nil {
 		return nil, err
 	}
-	return a.previews.preview(ctx, id, rule)
+	blind := a.previews.warnIfBlind(ctx, id, rule)
+	preview, err := a.previews.preview(ctx, id, rule)
+	if err != nil {
+		return nil, err
+	}
+	preview.Warnings = append(blind, preview.Warnings...)
+	return preview, nil
 }
 
 // maxProposalIncidents is as many as one list of incidents has.

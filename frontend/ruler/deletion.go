@@ -160,8 +160,8 @@ func (w *worker) applyDeletions(rules *tenantRules) {
 		s.Tally = nil
 		clear(s.Ledgers)
 	}
-	clear(s.Late)    // it has hashes of labels
-	s.Vanished = nil // its warnings have operations of spans
+	clear(s.Late)                  // it has hashes of labels
+	s.Vanished, s.Blind = nil, nil // they have operations of spans
 	s.NamedBy = nil
 	// The deletion may have erased the environment of a stored objective, which is then no longer among the rules.
 	used, owners := byIndicator(rules.Objectives), rules.byOwner()

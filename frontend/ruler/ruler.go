@@ -70,6 +70,8 @@ import (
 )
 
 // Querier runs queries over the spans of a tenant.
+//
+// If it is an instrumentation.Querier too, rules get a warning when they cannot see failures.
 type Querier interface {
 	rollups.Source
 	QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error)

@@ -48,6 +48,8 @@ type state struct {
 	Vanished map[string]string `cbor:",omitempty"`
 	// NamedBy has the results of vanished.Watch.NamedBy in the same way. 0.6.0 drops it.
 	NamedBy map[string]string `cbor:",omitempty"`
+	// Blind says whether the requests that rules watch cannot fail, by failuresOf.key. It is replaced like History. 0.6.0 drops it.
+	Blind map[string]bool `cbor:",omitempty"`
 	// Tally and Late, by rulefile.Rule.Key, show what late spans change. 0.6.0 drops both.
 	Tally *late.Tally             `cbor:",omitempty"`
 	Late  map[string]*late.Record `cbor:",omitempty"`
@@ -78,7 +80,7 @@ func newState() *state {
 
 func (s *state) clone() *state {
 	return &state{Rules: maps.Clone(s.Rules), Ledgers: maps.Clone(s.Ledgers), Resolved: slices.Clone(s.Resolved), History: s.History, Deletions: s.Deletions, DeletedAt: s.DeletedAt,
-		Vanished: s.Vanished, NamedBy: s.NamedBy, Retention: s.Retention, MaxAlerts: s.MaxAlerts, HadFiles: s.HadFiles, Tally: s.Tally, Late: maps.Clone(s.Late)}
+		Vanished: s.Vanished, NamedBy: s.NamedBy, Blind: s.Blind, Retention: s.Retention, MaxAlerts: s.MaxAlerts, HadFiles: s.HadFiles, Tally: s.Tally, Late: maps.Clone(s.Late)}
 }
 
 // rule returns the state of a rule, which is empty if it was never evaluated.

@@ -121,6 +121,7 @@ func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
 	}
 	wg.Go(func() { w.watchLate(ctx, rules, watched) })
 	wg.Go(func() { w.watchNames(ctx, rules) })
+	wg.Go(func() { w.watchBlindness(ctx, rules) })
 	if rules.unmigrated != "" {
 		wg.Go(func() { w.keepMigrating(ctx, rules) })
 	}

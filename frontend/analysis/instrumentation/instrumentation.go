@@ -4,6 +4,16 @@
 //	search      reads a limited number of spans
 //	resource    finds spans without a service name or a version
 //	requests    finds the reasons why the requests may not be the true ones
+//	totals      counts the spans of each operation, to choose the searches for blind spots
+//	failures    searches for requests that count as successful although their spans show a failure
+//	evidence    judges the spans of one such trace
+//	clues       knows the events and attributes that speak of a failure
+//	hidden      decides whether those requests get a notice, and finds the remedy
+//	graphql     finds GraphQL requests that are all one operation
+//	queues      finds consumers without a queue
+//	databases   finds statements without a host
+//	attributes  guesses from its key what an attribute holds
+//	ottl        writes statements for the Collector's transform processor
 //	parents     finds spans whose parent has not arrived
 //	context     finds calls whose callee began a new trace
 //	pairing     matches those calls with those traces, and tests the result against chance
@@ -16,10 +26,16 @@
 // weights. A probe needs no whole trace, so it is neither an orphan nor a broken call. A service that links its new
 // trace to the caller's has not lost its context, and a span that keeps its trace ID but loses its parent ID is not seen.
 // Requests are judged by the newest 200 traces.
+//
+// A blind spot is what a library leaves if it records its work in a way that Clew does not know. The signs of one name no
+// library. Each remedy is filled in from the attributes that the spans have.
 package instrumentation
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/genai"
@@ -29,6 +45,7 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -58,6 +75,8 @@ type Answer struct {
 	// the requests may then have no notice.
 	Screened     bool                 `json:"screened,omitempty"`
 	Completeness storage.Completeness `json:"-"`
+	// HasSpans is false if there was nothing to check.
+	HasSpans bool `json:"-"`
 }
 
 // Kind is what a notice is about.
@@ -70,6 +89,10 @@ const (
 	NoRequests         Kind = "no-requests"
 	OneOperation       Kind = "one-operation"
 	CountedTwice       Kind = "counted-twice"
+	HiddenFailures     Kind = "hidden-failures"
+	UnnamedGraphQL     Kind = "unnamed-graphql"
+	UnnamedQueue       Kind = "unnamed-queue"
+	UnnamedDatabase    Kind = "unnamed-database"
 	BrokenContext      Kind = "broken-context"
 	UnforwardedHeaders Kind = "unforwarded-headers"
 	MissingParent      Kind = "missing-parent"
@@ -99,6 +122,26 @@ type Notice struct {
 	// Examples has one span, or for BrokenContext that of the caller and that of the callee. For UnforwardedHeaders
 	// it has a request and a call. It is empty if retention rules have removed the spans.
 	Examples []Example `json:"examples"`
+	// Operations has the affected ones, if the notice is not about the whole service.
+	Operations []string `json:"operations,omitempty"`
+	// Statements are for the Collector's transform processor, and map the spans to the conventions. They have neither a
+	// single quote nor a dollar sign, so they can stand between single quotes in its configuration.
+	Statements []string `json:"statements,omitempty"`
+	// Roles and Outcomes are entries for `metrics.roles` and `metrics.outcomes` that correct the counts.
+	Roles    []string `json:"roles,omitempty"`
+	Outcomes []string `json:"outcomes,omitempty"`
+	// Dismissals are the entries for `metrics.dismissed_notices` that remove the notice.
+	Dismissals []string `json:"dismissals"`
+
+	// names has the span names of Operations.
+	names []string
+}
+
+// HidesFailuresOf reports whether a notice means that an operation or a span name has failures that Clew does not count. The
+// empty name stands for the whole service.
+func (n *Notice) HidesFailuresOf(name string) bool {
+	isNamed := name == "" || slices.Contains(n.Operations, name) || slices.Contains(n.names, name)
+	return isNamed && (n.Kind == HiddenFailures || n.Kind == UnnamedGraphQL)
 }
 
 // Example is an affected span.
@@ -126,11 +169,24 @@ type checker struct {
 	roles    *traffic.Reader
 	profile  *traffic.Profile
 	recent
+	totals totals
 }
 
 // Check returns the notices about a service. A namespace-restricted user gets only those that rest on spans of that
 // user's namespaces.
 func Check(ctx context.Context, q Querier, id tenant.ID, r Request) (*Answer, error) {
+	return runChecks(ctx, q, id, r,
+		(*checker).checkName, (*checker).checkRequests, (*checker).checkFailures, (*checker).checkGraphQL, (*checker).checkQueues,
+		(*checker).checkDatabases, (*checker).checkCallers, (*checker).checkCallees, (*checker).checkForwarding, (*checker).checkParents,
+		(*checker).checkModels, (*checker).checkVersion)
+}
+
+// CheckFailures is Check for only the notices that may hide failures. See Notice.HidesFailuresOf.
+func CheckFailures(ctx context.Context, q Querier, id tenant.ID, r Request) (*Answer, error) {
+	return runChecks(ctx, q, id, r, (*checker).checkFailures, (*checker).checkGraphQL)
+}
+
+func runChecks(ctx context.Context, q Querier, id tenant.ID, r Request, checks ...func(*checker, context.Context) error) (*Answer, error) {
 	c := &checker{Request: r, q: q, tenant: id, out: Answer{Notices: []Notice{}}, visible: visibleSpans(ctx)}
 	c.roles = traffic.NewReader(q, r.Rules, r.Window.From, r.Window.To)
 	if err := c.roles.Survey(ctx, id, r.Service.Name); err != nil {
@@ -146,10 +202,12 @@ func Check(ctx context.Context, q Querier, id tenant.ID, r Request) (*Answer, er
 	if len(c.minutes) == 0 {
 		return &c.out, nil
 	}
-	for _, check := range []func(context.Context) error{
-		c.checkName, c.checkRequests, c.checkCallers, c.checkCallees, c.checkForwarding, c.checkParents, c.checkModels, c.checkVersion,
-	} {
-		if err := check(ctx); err != nil {
+	c.out.HasSpans = true
+	if err := c.readTotals(ctx); err != nil {
+		return nil, err
+	}
+	for _, check := range checks {
+		if err := check(c, ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -163,10 +221,35 @@ func (c *checker) onRead(read *storage.Completeness) {
 // mayLackSpans reports whether a query could not read everything. The absence of a span then proves nothing.
 func (c *checker) mayLackSpans() bool { return !c.out.Completeness.Complete() }
 
-// report completes a notice and adds it to the answer.
+// report completes a notice and adds it to the answer, unless it is dismissed.
 func (c *checker) report(n Notice, in period) {
+	if c.isDismissed(n.Kind, "") {
+		return
+	}
+	for _, operation := range n.Operations {
+		n.Dismissals = append(n.Dismissals, c.entry(operation, string(n.Kind)))
+	}
+	if n.Operations == nil {
+		n.Dismissals = []string{c.entry("*", string(n.Kind))}
+	}
 	n.Start, n.End = int64(in.Start/1e6), int64(in.End/1e6)
 	n.Sample = n.Sample || in.shortened
 	n.describe()
 	c.out.Notices = append(c.out.Notices, n)
+}
+
+// isDismissed reports whether the tenant has dismissed a kind of notice for an operation, or for "" in the whole service.
+func (c *checker) isDismissed(kind Kind, operation string) bool {
+	return isDismissed(c.Rules, c.Service.Name, kind, operation)
+}
+
+func isDismissed(rules traffic.Rules, service string, kind Kind, operation string) bool {
+	return slices.ContainsFunc(rules.Dismissals, func(d limits.Dismissal) bool {
+		return d.Kind == string(kind) && d.Service.Matches(service) && d.Operation.Matches(operation)
+	})
+}
+
+// entry returns an entry about the service for a list of the tenant's limits. A bar would end the service's name there.
+func (c *checker) entry(operation, meaning string) string {
+	return strings.ReplaceAll(c.Service.Name, "|", "*") + " | " + cmp.Or(operation, "*") + " => " + meaning
 }

@@ -67,10 +67,14 @@ func (c *checker) checkRequests(ctx context.Context) error {
 
 func isMostOf(some, all []counted) bool { return float64(len(some)) >= nearlyAll*float64(len(all)) }
 
-func (c *checker) readRequests(ctx context.Context, in *period) (sample requestSample, _ error) {
+func (c *checker) readRequests(ctx context.Context, in *period) (requestSample, error) {
 	const fields = "span:operation, kind, instrumentation:name, span:parentID, parent.span:kind, parent.resource.service.name, resource.service.name, "
 	attributes := semconv.Fields(c.keysOf(semconv.Target), c.keysOf(routeKey), c.keysOf(semconv.DBSystem))
-	query := c.profile.Query(derived.RoleRequest, c.visible) + " | select(" + fields + attributes + ")"
+	return c.readSample(ctx, c.profile.Query(derived.RoleRequest, c.visible)+" | select("+fields+attributes+")", in)
+}
+
+// readSample reads some spans of the newest traces that a search finds, and shortens the period to their time.
+func (c *checker) readSample(ctx context.Context, query string, in *period) (sample requestSample, _ error) {
 	found, err := c.reader().First(ctx, spans.Selection{
 		Query: query, Within: in.TimeRange, Sample: spans.ByHash(1, screenedSpans), Page: sampledTraces, SpansOfTrace: sampledOfTrace,
 	})

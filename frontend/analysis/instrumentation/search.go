@@ -2,6 +2,7 @@ package instrumentation
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -95,4 +96,31 @@ func (c *checker) each(ctx context.Context, query string, in *period, visit func
 		in.Start, in.shortened = max(in.Start, oldest), true
 	}
 	return err
+}
+
+// newest returns some spans of the newest traces that a search finds, except those of the operations for which a kind of notice is
+// dismissed. The query must select span:operation. The period says where they are from.
+func (c *checker) newest(ctx context.Context, kind Kind, query string) ([]counted, period, error) {
+	in := c.whole()
+	sample, err := c.readSample(ctx, query, &in)
+	return slices.DeleteFunc(slices.Concat(sample...), func(s counted) bool { return c.isDismissed(kind, s.Operation) }), in, err
+}
+
+// noticeOf returns a notice about some spans, of which there must be one.
+func (c *checker) noticeOf(kind Kind, affected []counted) Notice {
+	n := Notice{Kind: kind, Count: len(affected), Examples: c.examplesOf(affected[0])}
+	for i := range affected {
+		n.addOperation(&affected[i].Span)
+	}
+	return n
+}
+
+// oneOfEach returns the first of some spans for each operation.
+func oneOfEach(list []counted) (first []counted) {
+	for _, s := range list {
+		if !slices.ContainsFunc(first, func(other counted) bool { return other.Operation == s.Operation }) {
+			first = append(first, s)
+		}
+	}
+	return first
 }

@@ -39,6 +39,28 @@ var wordsOf = map[Kind]words{
 		remedy: "Turn off one of the two instrumentations, or give one of the two operations the role `repeat` in `metrics.roles`. " +
 			"If two proxies have one service name, rename one.",
 	},
+	HiddenFailures: {
+		many: "requests count as successful, although their spans show a failure",
+		harm: "If these requests have failed, the error ratio is too low. An SLO keeps its budget through an outage, and no alert on errors fires.",
+		remedy: "Set the status of the request's span to error when the request fails, or apply the statements and entries that come with this notice. " +
+			"If the application handles these failures, dismiss the notice.",
+	},
+	UnnamedGraphQL: {
+		many: "GraphQL requests count as plain HTTP requests",
+		harm: "All queries and mutations are one operation. GraphQL answers 200 after an error too, so SLOs and alerts miss these failures.",
+		remedy: "Add the instrumentation for the GraphQL server. If it has spans of its own, give the span of the operation `" + graphQLType + "` and `" + graphQLName +
+			"`, and those of resolvers `" + graphQLPath + "`.",
+	},
+	UnnamedQueue: {
+		many:   "runs of a consumer name no queue",
+		harm:   "The map lacks the queue, or shows all queues as one. A backlog shows no lag, and opens no incident.",
+		remedy: "Give the span of a run the kind `CONSUMER`, and set `" + destinationKey + "` on it and on the producer's span.",
+	},
+	UnnamedDatabase: {
+		many:   "calls to a database name no host",
+		harm:   "The map lacks the database, shows it as two nodes, or shows several as one. One fault can then page twice, or be blamed on the wrong node.",
+		remedy: "Set `" + addressKey + "` and `" + systemKey + "` on these spans, as the other clients of the database do, or add the instrumentation for the driver.",
+	},
 	BrokenContext: {
 		harm: "Each of these requests is two traces. The map shows the callee as called by a user, and incident detection and the breakdown cannot follow a fault into it.",
 		remedy: "Give both services the same `OTEL_PROPAGATORS`, such as `tracecontext,baggage`. " +

@@ -127,11 +127,15 @@ func (c *check) isServed() string {
 
 // usualRequests returns the filter for those requests of a side that stand in for no other span, and meet a condition.
 func (c *check) usualRequests(s *Side, condition string) string {
+	return "{ " + errorkind.And(c.isUsualRequest(s), condition) + " }"
+}
+
+func (c *check) isUsualRequest(s *Side) string {
 	isRequest := c.profile.Condition(derived.RoleRequest)
 	if c.place.atProxy {
 		isRequest = errorkind.And(c.isServed(), not(c.isProbe()))
 	}
-	return "{ " + errorkind.And(c.spansOf(s), isRequest, condition) + " }"
+	return errorkind.And(c.spansOf(s), isRequest)
 }
 
 // ofOutcomes returns the condition for the spans that count with any of some outcomes, or "" for none.

@@ -13,6 +13,7 @@
 //	statuses.go    compares the calls that are refused, unanswered or redirected
 //	strays.go      leaves out the refused calls of a crawler
 //	leftout.go     doubts a pass if the spans that are no requests are much worse
+//	hidden.go      doubts a pass if more successful requests have spans that show a failure
 //	sampling.go    doubts the failures that a new sampler may feign
 //	targets.go     finds the callers, and the versions that their clusters and addresses lead to
 //	hops.go        finds the addresses that lead to the service through a hop without a span
@@ -57,6 +58,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/errorgroups"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/instrumentation"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
@@ -69,6 +71,7 @@ import (
 // Querier is the source of the spans.
 type Querier interface {
 	errorgroups.Querier
+	instrumentation.Querier
 	spans.Counter
 }
 
@@ -320,7 +323,10 @@ func (c *check) compareWarm(ctx context.Context, all *calls) error {
 	if err := c.compareExceptions(ctx, all.comparison); err != nil {
 		return err
 	}
-	return c.compareCalls(ctx, all.withoutColdStarts())
+	if err := c.compareCalls(ctx, all.withoutColdStarts()); err != nil {
+		return err
+	}
+	return c.doubtHidden(ctx)
 }
 
 // compareWarmUp says what the warm-up shows if a side has no other calls. It rules nothing out, and its failures may
@@ -378,8 +384,7 @@ const maxExamples, tracesCounted = 3, 100
 // findExamples sets the examples of a reason from its query in a period. It returns the number of traces that have such
 // spans, or 0 if there are more than it counts, or if the requests of the service share their traces.
 func (c *check) findExamples(ctx context.Context, r *Reason, p period) (traces int, err error) {
-	reader := spans.Reader{Source: c.q, Tenant: c.tenant, MaxTraces: c.MaxResults, OnRead: c.addCompleteness}
-	found, err := reader.First(ctx, spans.Selection{Query: r.Query, Within: p.within(), Page: tracesCounted, SpansOfTrace: 1})
+	found, err := c.spanReader().First(ctx, spans.Selection{Query: r.Query, Within: p.within(), Page: tracesCounted, SpansOfTrace: 1})
 	if err != nil {
 		return 0, err
 	}

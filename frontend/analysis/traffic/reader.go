@@ -20,6 +20,8 @@ type Rules struct {
 	Derived  *derived.Rules
 	Roles    []limits.RoleRule
 	Outcomes []limits.OutcomeRule
+	// Dismissals change no count. They are for package instrumentation.
+	Dismissals []limits.Dismissal
 	// Exact has older blocks scanned for their facts, so that an upgrade makes no step in the counts.
 	Exact bool
 	// Recall is how far a Reader looks back before its time range, for a service that may be down, and for an operation
@@ -42,7 +44,9 @@ func (r Rules) Affordable(ctx context.Context) time.Duration {
 func RulesOf(l *limits.Source, id tenant.ID) Rules {
 	own := l.Of(id)
 	recall := min(maxRecall, cmp.Or(own.Query.MaxMetricsRange, maxRecall))
-	return Rules{Derived: l.Derived(id), Roles: own.Metrics.RoleRules(), Outcomes: own.Metrics.OutcomeRules(), Recall: recall}
+	return Rules{
+		Derived: l.Derived(id), Roles: own.Metrics.RoleRules(), Outcomes: own.Metrics.OutcomeRules(), Dismissals: own.Metrics.Dismissals(), Recall: recall,
+	}
 }
 
 // Reader is a rollups.Source whose series have a Role, and name a sidecar like its application.

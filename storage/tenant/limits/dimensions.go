@@ -34,6 +34,10 @@ type Metrics struct {
 	// outcomes are ok, failed, refused and cancelled. Before the arrow is a code of HTTP or gRPC, a class
 	// such as 4xx, or an outcome. Services and operations are named as in Roles.
 	Outcomes []string `yaml:"outcomes"`
+	// DismissedNotices lists up to 100 notices about the instrumentation that do not apply, such as
+	// "shop | GET /tips => hidden-failures". Services and operations are named as in Roles, and the kind of
+	// the notice follows the arrow. SLOs, alerts and release checks ignore a dismissed notice too.
+	DismissedNotices []string `yaml:"dismissed_notices"`
 	// WeightAttribute is the attribute that says how a span was sampled, such as SampleRate. It is looked
 	// up in the span and then in its resource, unless it begins with "span." or "resource.". A threshold
 	// (th) in the span's trace state takes precedence. Empty means that only thresholds are used.
@@ -71,6 +75,9 @@ func (m *Metrics) compile() (*derived.Rules, *setting.Violation) {
 		return nil, bad
 	}
 	if _, bad := parseEntries("metrics.outcomes", m.Outcomes, parseOutcome); bad != nil {
+		return nil, bad
+	}
+	if _, bad := parseEntries("metrics.dismissed_notices", m.DismissedNotices, parseDismissal); bad != nil {
 		return nil, bad
 	}
 	ratios := map[string]float64{}
@@ -165,4 +172,5 @@ func (m *Metrics) shared(o *Metrics) {
 	m.Attributes = slices.DeleteFunc(slices.Clone(m.Attributes), func(a string) bool { return !slices.Contains(o.Attributes, a) })
 	m.Roles = slices.DeleteFunc(slices.Clone(m.Roles), func(r string) bool { return !slices.Contains(o.Roles, r) })
 	m.Outcomes = slices.DeleteFunc(slices.Clone(m.Outcomes), func(r string) bool { return !slices.Contains(o.Outcomes, r) })
+	m.DismissedNotices = slices.DeleteFunc(slices.Clone(m.DismissedNotices), func(r string) bool { return !slices.Contains(o.DismissedNotices, r) })
 }
