@@ -45,6 +45,7 @@ var intendedDifferences = []intendedDifference{
 	{request: `/GetSamplingStrategy$`, what: `removed \.body\.2\[fca9f1d24d62503f\]|added \.body\.2\[000000000000f03f\]`, reason: "the same over gRPC, whose answer has the rate as a double"},
 	{request: `^GET /api/clew/errors `, what: `removed \.body\.groups\[\w+\]\.formerId`, reason: "a group has one ID"},
 	{request: `^MCP find-traces-by-value`, what: `added \.body\.result\.content\[0\]\.text\.traces\[\d+\]\.outcome`, reason: "a trace is known by its request, and how that has ended"},
+	{request: `^GET /api/clew/instrumentation|^MCP check-instrumentation`, what: `added .*\.notices\[.*\]\.dismissals`, reason: "a notice says how to dismiss it"},
 }
 
 // unreleasedRoutes are the read routes that the previous release does not have.

@@ -18,7 +18,7 @@ var collectorKey = regexp.MustCompile(`(?m)^(exporters|processors|extensions):|^
 
 // TestEveryConfigurationIsRun fails if the manual gains a configuration for a Collector that the suite does not run.
 func TestEveryConfigurationIsRun(t *testing.T) {
-	run := []string{"collector.yaml", "files.yaml", "kubernetes.yaml", "old.yaml", "role.yaml", "sampling.yaml", "token.yaml"}
+	run := []string{"collector.yaml", "files.yaml", "kubernetes.yaml", "old.yaml", "role.yaml", "sampling.yaml", "token.yaml", "transform.yaml"}
 	named := slices.Sorted(maps.Keys(Files(t)))
 	examples := strings.Count(read(t, page), "```yaml")
 	if !slices.Equal(named, run) || examples != len(run) {

@@ -2,6 +2,7 @@ package releasecheck
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -38,6 +39,9 @@ func (c *check) doubtHidden(ctx context.Context) error {
 		return err
 	}
 	all := strata.comparison()
+	for _, o := range all.shared {
+		o.keepMinutesApart(strata[o.subject])
+	}
 	reasons := measure{
 		of:   "errors",
 		test: func(parts []part, _ bool) outcome { return failureTest.run(parts) },
@@ -56,6 +60,20 @@ func (c *check) doubtHidden(ctx context.Context) error {
 		c.add(r)
 	}
 	return nil
+}
+
+// keepMinutesApart makes a stratum of each minute that both sides have. A sample has so few calls that the usual strata would mix
+// the minutes of an outage with those before it.
+func (o *operation) keepMinutesApart(byTime map[rollups.Minute]*stratum) {
+	var apart []*stratum
+	for _, m := range slices.Sorted(maps.Keys(byTime)) {
+		if byTime[m].hasBoth() {
+			apart = append(apart, byTime[m])
+		}
+	}
+	if len(apart) > 0 {
+		o.strata = apart
+	}
 }
 
 func (c *check) spanReader() spans.Reader {

@@ -6,5 +6,6 @@ import { getJSON, type Answer } from './http';
 
 export type Notice = api.InstrumentationNotice;
 
-export const getNotices = (range: ShownRange, service: ServiceID, signal?: AbortSignal): Promise<Answer<api.InstrumentationResponse>> =>
-  getJSON('api/clew/instrumentation', { ...rangeParams(range), ...serviceParams(service) }, signal);
+/** Without an environment, it checks the one that the user has chosen. The empty name stands for all. */
+export const getNotices = (range: ShownRange, service: ServiceID, environment: string | undefined, signal?: AbortSignal): Promise<Answer<api.InstrumentationResponse>> =>
+  getJSON('api/clew/instrumentation', { ...rangeParams(range), ...serviceParams(service), ...(environment !== undefined && { environment }) }, signal);

@@ -1,4 +1,5 @@
 import type { Objective } from '../../api/objectives';
+import { useRange } from '../../state/range';
 import { href, useLocation } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
@@ -12,11 +13,13 @@ import { useTitle } from '../../components/use-title';
 import { episodesOf, formatValue, goodPercent, thresholdText } from '../../model/alerts';
 import type { Rule } from '../../model/answers';
 import { groupDigits } from '../../model/format';
+import { fixedRange } from '../../model/time-range';
 import { useChart, ValuesChart } from '../alerts/chart';
 import { MuteButton } from '../alerts/mute';
 import { Receivers } from '../alerts/receivers';
 import { Episodes, State } from '../alerts/row';
 import { useRules } from '../alerts/rule-lists';
+import { hidingFailures, Instrumentation } from '../service/instrumentation';
 import { subjectOf, Windows } from './windows';
 
 /** The page of the objective that the URL names. It covers the objective's own window, whatever the time range. */
@@ -63,6 +66,7 @@ function Details({ rule, of: o, mayEdit }: { rule: Rule; of: Objective; mayEdit:
       {rule.error && <Banner>Not evaluated: <bdi>{rule.error}</bdi></Banner>}
       {rule.warnings?.map((w) => <Banner key={w}><bdi>{w}</bdi></Banner>)}
       <Attainment of={o} />
+      {!o.ignoreErrors && <BlindSpots of={o} />}
       <Answered of={chart} what="the charts">
         {(c) => c.budgetLeft && (
           <div class="panels">
@@ -87,6 +91,15 @@ function Details({ rule, of: o, mayEdit }: { rule: Rule; of: Objective; mayEdit:
       <Windows of={o} />
     </div>
   );
+}
+
+const day = 86_400_000;
+
+/** Shows the remedy if the SLO cannot see failures. It checks the same time as the SLO's warning, but does not wait for that. */
+function BlindSpots({ of: o }: { of: Objective }) {
+  const { version } = useRange();
+  const range = { ...fixedRange(Number(version) - day, Number(version)), name: '24h', version };
+  return <Instrumentation service={{ name: o.service }} range={range} environment={o.environment ?? ''} only={hidingFailures(o.normalizedOperation ?? o.operation)} />;
 }
 
 function Attainment({ of: o }: { of: Objective }) {

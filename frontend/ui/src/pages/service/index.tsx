@@ -103,7 +103,7 @@ function OverviewTab({ subject, overview, row, found, range }: OverviewProps) {
           <>
             {row && <Counting row={row} />}
             {row ? <Charts service={service} row={row} points={o} marks={marks} /> : <NoSpans service={service} known={found.known} range={range} />}
-            {operation === undefined && <Instrumentation service={service} range={range} />}
+            <Instrumentation service={service} range={range} only={operation === undefined ? undefined : (n) => Boolean(n.operations?.includes(operation))} />
             <Objectives service={service.name} operation={operation} range={range} />
             {o.operations && (operation === undefined || !row) && <Operations known={found.known} service={service} overview={o} marks={marks} range={range} />}
           </>
