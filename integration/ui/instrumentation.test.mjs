@@ -7,7 +7,7 @@ import { fixture } from './lib/fixture.mjs';
 import { spans, traceID } from './lib/fleet.mjs';
 
 const caller = 'web `x` <b>now</b>';
-const job = 'send <b>$HOME</b>';
+const job = `send <b>$\{HOME}</b>`;
 const resource = { 'service.version': '1' };
 
 const f = fixture(async (clew) => {
@@ -64,7 +64,7 @@ test('a blind spot has its statements and its dismissal, also on the page of the
   assert.deepEqual(await panel().locator('summary').allInnerTexts(), ['12 requests count as successful, although their spans show a failure', '12 runs of a consumer name no queue']);
   const [statements, dismissal] = await panel().locator('details').first().locator('pre').allInnerTexts();
   assert.match(statements, /\n {6}- statements: \['set\(span\.status\.code, STATUS_CODE_ERROR\) where .*"acme\.job\.state".*'\]$/);
-  assert.equal(dismissal, 'limits:\n  metrics:\n    dismissed_notices:\n      - "mailer | send <b>\\x24HOME</b> => hidden-failures"');
+  assert.equal(dismissal, 'limits:\n  metrics:\n    dismissed_notices:\n      - "mailer | send <b>*{HOME}</b> => hidden-failures"');
   assert.deepEqual(await axe(f.page), []);
   await f.page.getByRole('region', { name: 'Operations' }).getByRole('link', { name: job, exact: true }).click();
   await f.page.waitForURL(/operation=/);

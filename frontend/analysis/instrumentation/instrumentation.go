@@ -125,7 +125,8 @@ type Notice struct {
 	// Operations has the affected ones, if the notice is not about the whole service.
 	Operations []string `json:"operations,omitempty"`
 	// Statements are for the Collector's transform processor, and map the spans to the conventions. They have neither a
-	// single quote nor a dollar sign, so they can stand between single quotes in its configuration.
+	// single quote nor a dollar sign, so they can stand between single quotes in its configuration. Each needs its own list
+	// `statements` there.
 	Statements []string `json:"statements,omitempty"`
 	// Roles and Outcomes are entries for `metrics.roles` and `metrics.outcomes` that correct the counts.
 	Roles    []string `json:"roles,omitempty"`
@@ -249,7 +250,9 @@ func isDismissed(rules traffic.Rules, service string, kind Kind, operation strin
 	})
 }
 
-// entry returns an entry about the service for a list of the tenant's limits. A bar would end the service's name there.
+// entry returns an entry about the service for a list of the tenant's limits. A wildcard stands for a bar, which would end the
+// service's name there, and for a dollar sign, with which a span's name could make the file read a variable.
 func (c *checker) entry(operation, meaning string) string {
-	return strings.ReplaceAll(c.Service.Name, "|", "*") + " | " + cmp.Or(operation, "*") + " => " + meaning
+	subject := strings.ReplaceAll(c.Service.Name, "|", "*") + " | " + cmp.Or(operation, "*")
+	return strings.ReplaceAll(subject, "${", "*{") + " => " + meaning
 }

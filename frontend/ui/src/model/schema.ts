@@ -2582,7 +2582,7 @@ export interface components {
          * @description `InstrumentationKind` is what a notice is about.
          * @enum {string}
          */
-        InstrumentationKind: "broken-context" | "counted-twice" | "missing-parent" | "no-requests" | "no-service-name" | "no-usage" | "no-version" | "one-operation" | "one-trace" | "unforwarded-headers" | "untraced-caller";
+        InstrumentationKind: "broken-context" | "counted-twice" | "hidden-failures" | "missing-parent" | "no-requests" | "no-service-name" | "no-usage" | "no-version" | "one-operation" | "one-trace" | "unforwarded-headers" | "unnamed-database" | "unnamed-graphql" | "unnamed-queue" | "untraced-caller";
         /** @description `InstrumentationNotice` is one fault of the instrumentation. */
         InstrumentationNotice: {
             /** @description `caller` and `callee` are set for `broken-context`. */
@@ -2594,6 +2594,8 @@ export interface components {
              * @description `count` is the number of affected spans or calls that start in [`start`, `end`), in Unix milliseconds. `of` is the number of all that could have been affected, where that is known.
              */
             count: number;
+            /** @description `dismissals` are the entries for `metrics.dismissed_notices` that remove the notice. */
+            dismissals: string[];
             /**
              * Format: int64
              * @description `count` is the number of affected spans or calls that start in [`start`, `end`), in Unix milliseconds. `of` is the number of all that could have been affected, where that is known.
@@ -2609,8 +2611,14 @@ export interface components {
              * @description `count` is the number of affected spans or calls that start in [`start`, `end`), in Unix milliseconds. `of` is the number of all that could have been affected, where that is known.
              */
             of?: number;
+            /** @description `operations` has the affected ones, if the notice is not about the whole service. */
+            operations?: string[];
+            /** @description `roles` and `outcomes` are entries for `metrics.roles` and `metrics.outcomes` that correct the counts. */
+            outcomes?: string[];
             /** @description `title` may contain the names of services. `harm` and `remedy` depend only on `kind`, and have code between backticks. */
             remedy: string;
+            /** @description `roles` and `outcomes` are entries for `metrics.roles` and `metrics.outcomes` that correct the counts. */
+            roles?: string[];
             /** @description `sample` is set if a limit has left out a part of the requested range, or if `count` is an estimate. */
             sample?: boolean;
             /**
@@ -2618,6 +2626,8 @@ export interface components {
              * @description `count` is the number of affected spans or calls that start in [`start`, `end`), in Unix milliseconds. `of` is the number of all that could have been affected, where that is known.
              */
             start: number;
+            /** @description `statements` are for the Collector's transform processor, and map the spans to the conventions. They have neither a single quote nor a dollar sign, so they can stand between single quotes in its configuration. Each needs its own list `statements` there. */
+            statements?: string[];
             /** @description `title` may contain the names of services. `harm` and `remedy` depend only on `kind`, and have code between backticks. */
             title: string;
         };

@@ -51,9 +51,9 @@ const indented = (depth: number, lines: string[]): string[] => lines.map((line) 
 const transformOf = (statements: string[]): string[] =>
   ['processors:', '  transform/clew:', '    error_mode: ignore', '    trace_statements:', ...indented(3, statements.map((s) => `- statements: ['${s}']`))];
 
-/** Returns the YAML for some lists of the limits. A dollar sign is escaped, because the file would take it for a variable. */
+/** Returns the YAML for some lists of the limits. */
 function limitsOf(lists: Record<string, string[] | undefined>): string[] {
-  const item = (entry: string) => `- ${JSON.stringify(entry).replaceAll('$', '\\x24')}`;
+  const item = (entry: string) => `- ${JSON.stringify(entry)}`;
   const keys = Object.entries(lists).flatMap(([key, entries]) => (entries ? [`${key}:`, ...indented(1, entries.map(item))] : []));
   return ['limits:', '  metrics:', ...indented(2, keys)];
 }
