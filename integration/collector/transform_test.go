@@ -58,10 +58,11 @@ func (u *unknownStack) graphQL(kind, name string, fails bool) {
 		attributes          spans.Attributes
 	}{
 		{"by-title", "/graphql", kind + " " + name, nil},
-		{"by-attributes", "/graphql", "acme.run " + name, spans.Attributes{"acme.operation.kind": strings.ToUpper(kind), "acme.operation.name": name}},
-		{"by-document", "/api", "acme.run", spans.Attributes{"acme.document": text}},
+		{"by-attributes", "/graphql", "acme " + kind, spans.Attributes{"acme.operation.kind": strings.ToUpper(kind), "acme.operation.name": name}},
+		{"by-document", "/api", "Acme " + kind + ": " + name, spans.Attributes{"acme.document": text}},
 	} {
 		operation := u.add(u.serve(server.service, server.path), server.service, server.span, ptrace.SpanKindInternal, server.attributes)
+		u.add(operation, server.service, "acme.parse", ptrace.SpanKindInternal, server.attributes)
 		resolver := u.add(operation, server.service, "acme.resolve", ptrace.SpanKindInternal, spans.Attributes{"acme.field.path": "order"})
 		resolver.Status().SetCode(spans.ErrorIf(fails))
 	}

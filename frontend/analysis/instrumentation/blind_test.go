@@ -185,7 +185,7 @@ var blindSpots = []struct {
 		request := s.serve(at, "POST /api", 200)
 		s.span(request, "pay", internal, ms, ms, "name=parse", "acme.document=query Cart { id }")
 		s.span(request, "pay", internal, 3*ms, 9*ms, "name=run", "acme.document=query Cart { id }")
-	}), "unnamed-graphql 12", `span.name == "run"`},
+	}), "unnamed-graphql 12", `IsMatch(span.name, "^(?:run)`},
 	{"a known server", twelve(func(s *site, at time.Duration) {
 		s.span(s.serve(at, "POST /graphql", 200), "pay", internal, ms, 9*ms, "name=query Cart", "graphql.operation.type=query", "graphql.operation.name=Cart")
 	}), "", ""},

@@ -22,7 +22,9 @@ var (
 )
 
 // operationParts takes the type and the name from an operationTitle or a document.
-const operationParts = `^\s*(?P<type>query|mutation|subscription)\s*(?P<name>\w*)`
+var operationParts = regexp.MustCompile(`^\s*(?P<type>query|mutation|subscription)\s*(?P<name>\w*)`)
+
+var typeInName = regexp.MustCompile(operationType.text)
 
 // checkGraphQL finds the GraphQL requests of a service in which Clew sees no operation. Their path shows them, or a span has a
 // document.
@@ -66,18 +68,19 @@ func (c *checker) checkGraphQL(ctx context.Context) error {
 
 // mendGraphQL returns the statements that make operations and resolvers of the spans of some requests.
 func mendGraphQL(list []decoded) (statements []string) {
-	// The spans for parsing and validation may have the same attributes. That of the execution ends after them.
-	operations := slices.DeleteFunc(slices.Clone(list), func(s decoded) bool { return s.pathKey() != "" || mendOperation(s) == nil })
+	operations := slices.DeleteFunc(slices.Clone(list), func(s decoded) bool { return s.pathKey() != "" || mendOperation(s, true) == nil })
 	if len(operations) == 0 {
 		return nil
 	}
+	// The spans for parsing and validation may have the same attributes. That of the execution ends after them.
 	trace := operations[0].TraceID()
 	operations = slices.DeleteFunc(operations, func(s decoded) bool { return s.TraceID() != trace })
-	statements = mendOperation(slices.MaxFunc(operations, func(a, b decoded) int { return cmp.Compare(a.EndTimestamp(), b.EndTimestamp()) }))
-	for _, s := range list {
-		if key := s.pathKey(); key != "" && key != graphQLPath {
-			statements = addNew(statements, copyTo(graphQLPath, key, inService(s.service)))
-		}
+	last := slices.MaxFunc(operations, func(a, b decoded) int { return cmp.Compare(a.EndTimestamp(), b.EndTimestamp()) })
+	statements = mendOperation(last, !slices.ContainsFunc(list, func(s decoded) bool {
+		return s.TraceID() == trace && s.SpanID() != last.SpanID() && mendOperation(s, true) != nil
+	}))
+	if i := slices.IndexFunc(list, func(s decoded) bool { return s.pathKey() != "" }); i >= 0 && list[i].pathKey() != graphQLPath {
+		statements = append(statements, copyTo(graphQLPath, list[i].pathKey(), inService(list[i].service)))
 	}
 	return statements
 }
@@ -91,27 +94,44 @@ func (d decoded) pathKey() string {
 	)
 }
 
-// mendOperation returns the statements that make an operation of a span, or nil if it does not say which it is.
-func mendOperation(s decoded) []string {
-	where := []string{inService(s.service), isNamed(s.Name())}
+// namesLike returns the pattern for the names that a library gives to a span, whatever the type and the name of its operation.
+func namesLike(span, operation string) pattern {
+	parts := []string{strings.ToValidUTF8(span, "")}
+	if operation != "" {
+		parts = strings.Split(parts[0], strings.ToValidUTF8(operation, "?"))
+	}
+	for i := range parts {
+		parts[i] = typeInName.ReplaceAllLiteralString(regexp.QuoteMeta(parts[i]), operationType.text)
+	}
+	return patternOf(strings.Join(parts, ".*"))
+}
+
+// mendOperation returns the statements that make an operation of a span, or nil if it does not say which it is. isAlone says that
+// no other span of its request does, so that its name need not tell it from them.
+func mendOperation(s decoded, isAlone bool) []string {
 	typeKey := s.keyOf(func(_ keyWords, value string) bool { return operationType.whole.MatchString(value) })
 	nameKey := s.keyOf(func(key keyWords, value string) bool {
 		return key.names("operation", "op") && !operationType.whole.MatchString(value)
 	})
 	documentKey := s.keyOf(func(_ keyWords, value string) bool { return document.whole.MatchString(value) })
-	if before, after, found := strings.Cut(s.Name(), s.text(nameKey)); found && nameKey != "" { // each operation has its own span name
-		where[1] = isMatch("span.name", patternOf(regexp.QuoteMeta(strings.ToValidUTF8(before, ""))+".*"+regexp.QuoteMeta(strings.ToValidUTF8(after, ""))))
+	where := []string{inService(s.service), "span.kind != SPAN_KIND_CLIENT"}
+	if !isAlone {
+		operation := s.text(nameKey)
+		if parts := operationParts.FindStringSubmatch(s.text(documentKey)); parts != nil {
+			operation = parts[2]
+		}
+		where = append(where, isMatch("span.name", namesLike(s.Name(), operation)))
 	}
 	part := func(source, name string) string {
-		return fmt.Sprintf("ExtractPatterns(%s, %s)[%s]", source, literal(operationParts), literal(name))
+		return fmt.Sprintf("ExtractPatterns(%s, %s)[%s]", source, literal(operationParts.String()), literal(name))
 	}
 	var kind, name string
 	switch {
 	case operationTitle.whole.MatchString(s.Name()):
-		where[1] = isMatch("span.name", operationTitle)
+		where = append(where, isMatch("span.name", operationTitle))
 		kind, name = part("span.name", "type"), part("span.name", "name")
 	case typeKey != "" && nameKey != "":
-		where = append(where, isPresent(typeKey))
+		where = append(where, isMatch(attribute(typeKey), operationType))
 		kind, name = "ToLowerCase("+attribute(typeKey)+")", attribute(nameKey)
 	case documentKey != "":
 		where = append(where, isMatch(attribute(documentKey), document))
