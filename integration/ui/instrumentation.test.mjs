@@ -85,7 +85,7 @@ test('an SLO and an alert that cannot fail say so in their previews and on their
   await f.open('/alerts');
   await f.page.getByText('the alert cannot see failures').waitFor();
   await f.open(`/objective?name=${encodeURIComponent('mailer SLO')}`);
-  await f.page.getByText('the SLO cannot see failures').waitFor();
+  await f.page.getByText('the SLO cannot see failures').first().waitFor();
   await panel().getByText('STATUS_CODE_ERROR').waitFor();
   assert.equal(await panel().locator('summary').count(), 1);
   assert.deepEqual(await axe(f.page), []);
