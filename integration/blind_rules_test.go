@@ -67,7 +67,8 @@ func TestBlindRules(t *testing.T) {
 		{alert(fmt.Sprintf(calls, "")), false},
 	} {
 		name := fmt.Sprint("rule ", i)
-		body := fmt.Appendf(nil, `{"name": %q, "requests": true, %s}`, name, rule.body)
+		isTraceQL := strings.Contains(rule.body, "| rate()")
+		body := fmt.Appendf(nil, `{"name": %q, "requests": %t, %s}`, name, !isTraceQL, rule.body)
 		if preview := post(p.Jaeger+"/api/clew/rules/preview", "application/json", body); strings.Contains(preview, "cannot see failures") != rule.isBlind {
 			t.Errorf("the preview of %s: %s", body, preview)
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -72,6 +71,9 @@ func (c *checker) checkDatabases(ctx context.Context) error {
 // nodeOf returns the name that a call without a host gives to its node.
 func nodeOf(s *counted) string { return cmp.Or(s.Text(databaseKeys), s.Text(systemKeys)) }
 
+// isAlike compares the names of nodes or systems, which libraries spell differently.
+func isAlike(a, b string) bool { return naming.SystemFamily(a) == naming.SystemFamily(b) }
+
 // readHostless returns the calls without a host that make a node on the map. Those around a driver's span may make none.
 func (c *checker) readHostless(ctx context.Context) ([]counted, period, error) {
 	edges, err := c.edges(ctx, c.Service.Name)
@@ -82,7 +84,7 @@ func (c *checker) readHostless(ctx context.Context) ([]counted, period, error) {
 	found, in, err := c.newest(ctx, UnnamedDatabase, fmt.Sprintf("{ %s && kind = client && %s && !%s && !%s } | select(%s)", c.own,
 		anyKey(slices.Concat(systemKeys, databaseKeys), hasText), anyKey(placeKeys, hasText), anyKey(systemKeys, embeddedSystem.comparison()), databaseFields))
 	return slices.DeleteFunc(found, func(s counted) bool {
-		return !slices.ContainsFunc(edges, func(e rollups.Series) bool { return strings.EqualFold(e.Server.Name, nodeOf(&s)) })
+		return !slices.ContainsFunc(edges, func(e rollups.Series) bool { return isAlike(e.Server.Name, nodeOf(&s)) })
 	}), in, err
 }
 
@@ -113,7 +115,7 @@ func (c *checker) misleads(ctx context.Context, found []counted, examples []deco
 		return false, nil
 	}
 	edges, err := c.edges(ctx)
-	at := slices.IndexFunc(edges, func(e rollups.Series) bool { return c.isOwn(e.Client) && strings.EqualFold(e.Server.Name, node) })
+	at := slices.IndexFunc(edges, func(e rollups.Series) bool { return c.isOwn(e.Client) && isAlike(e.Server.Name, node) })
 	return at >= 0 && slices.ContainsFunc(edges, func(e rollups.Series) bool {
 		return e.Server.Kind == edges[at].Server.Kind && (e.Server != edges[at].Server || !c.isOwn(e.Client))
 	}), err
@@ -157,7 +159,7 @@ func mendDatabase(call decoded, placed []counted) (statements []string) {
 	}
 	var hosts []string
 	for _, s := range placed {
-		if strings.EqualFold(s.Text(systemKeys), system) {
+		if isAlike(s.Text(systemKeys), system) {
 			hosts = addNew(hosts, s.Text(semconv.CalledHost))
 		}
 	}
