@@ -225,6 +225,21 @@ var blindSpots = []struct {
 	{"but a driver below does", twelve(func(s *site, at time.Duration) {
 		s.query(s.query(s.serve(at, "GET /cart", 200), "pay", "acme.sql=SELECT id FROM carts"), "pay", hosted...)
 	}), "", ""},
+	{"a mapper is seldom without its driver", func(s *site) {
+		mapper := attrs("scope=mapper", "db.system.name=postgresql")
+		twelve(func(s *site, at time.Duration) { s.query(s.query(s.serve(at, "GET /cart", 200), "pay", mapper...), "pay", hosted...) })(s)
+		s.query(s.serve(20*time.Minute, "GET /cart", 200), "pay", mapper...)
+	}, "", ""},
+	{"the host has the name of its system", twelve(func(s *site, at time.Duration) {
+		s.query(s.serve(at, "GET /cart", 200), "pay", "db.system=mysql")
+		s.query(s.span(nil, "web", server, at, 9*ms), "web", "db.system=mysql", "server.address=mysql")
+	}), "", ""},
+	{"other calls have their hosts under an earlier key", twelve(func(s *site, at time.Duration) {
+		request := s.serve(at, "GET /cart", 200)
+		s.query(request, "pay", "db.system=mysql")
+		s.query(request, "pay", "db.system=mysql", "net.peer.name=carts")
+		s.query(request, "pay", "db.system=mysql", "net.peer.name=users")
+	}), "unnamed-database 12", `span.attributes["net.peer.name"] == nil`},
 	{"the only database has one client", twelve(func(s *site, at time.Duration) { s.query(s.serve(at, "GET /cart", 200), "pay", "db.system=mysql") }), "", ""},
 	{"databases are embedded", twelve(func(s *site, at time.Duration) {
 		request := s.serve(at, "GET /cart", 200)

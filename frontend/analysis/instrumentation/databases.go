@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/naming"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
@@ -74,15 +75,16 @@ func nodeOf(s *counted) string { return cmp.Or(s.Text(databaseKeys), s.Text(syst
 // isAlike compares the names of nodes or systems, which libraries spell differently.
 func isAlike(a, b string) bool { return naming.SystemFamily(a) == naming.SystemFamily(b) }
 
-// readHostless returns the calls without a host that make a node on the map. Those around a driver's span may make none.
+// readHostless returns the calls without a host that make a node on the map. Those around a driver's span make none.
 func (c *checker) readHostless(ctx context.Context) ([]counted, period, error) {
 	edges, err := c.edges(ctx, c.Service.Name)
 	edges = slices.DeleteFunc(edges, func(e rollups.Series) bool { return !c.isOwn(e.Client) || !isDatabase(e.Server) })
 	if len(edges) == 0 {
 		return nil, period{}, err
 	}
-	found, in, err := c.newest(ctx, UnnamedDatabase, fmt.Sprintf("{ %s && kind = client && %s && !%s && !%s } | select(%s)", c.own,
-		anyKey(slices.Concat(systemKeys, databaseKeys), hasText), anyKey(placeKeys, hasText), anyKey(systemKeys, embeddedSystem.comparison()), databaseFields))
+	found, in, err := c.newest(ctx, UnnamedDatabase, fmt.Sprintf("{ %s && kind = client && %s && !%s && !%s && %s } | select(%s)", c.own,
+		anyKey(slices.Concat(systemKeys, databaseKeys), hasText), anyKey(placeKeys, hasText), anyKey(systemKeys, embeddedSystem.comparison()),
+		spanfilter.NoRepeat, databaseFields))
 	return slices.DeleteFunc(found, func(s counted) bool {
 		return !slices.ContainsFunc(edges, func(e rollups.Series) bool { return isAlike(e.Server.Name, nodeOf(&s)) })
 	}), in, err
@@ -101,7 +103,7 @@ func (c *checker) readUnknownStatements(ctx context.Context) ([]counted, period,
 		c.own, isKnown, anyKey(keys, sqlText.comparison()), databaseFields))
 }
 
-// misleads reports whether the lack of a host may make the map wrong. It does not if a local driver gives the node the same name.
+// misleads reports whether the lack of a host may make the map wrong. It does not if a call with a host gives the node the same name.
 // Nor does it for the only database of a tenant, if it has one client, which does not know the host either.
 func (c *checker) misleads(ctx context.Context, found []counted, examples []decoded, placed []counted) (bool, error) {
 	node := nodeOf(&found[0])
@@ -109,8 +111,8 @@ func (c *checker) misleads(ctx context.Context, found []counted, examples []deco
 		return true, nil
 	}
 	if slices.ContainsFunc(placed, func(s counted) bool {
-		port := cmp.Or(s.AsText(semconv.CalledPort[0]), s.AsText(semconv.CalledPort[1]))
-		return naming.IsLocalAddress(s.Text(semconv.CalledHost)) && naming.LocalDatabase(s.Text(systemKeys), port, s.Text(databaseKeys)) == node
+		host, port := s.Text(semconv.CalledHost), cmp.Or(s.AsText(semconv.CalledPort[0]), s.AsText(semconv.CalledPort[1]))
+		return host == node || naming.IsLocalAddress(host) && naming.LocalDatabase(s.Text(systemKeys), port, s.Text(databaseKeys)) == node
 	}) {
 		return false, nil
 	}
@@ -167,5 +169,8 @@ func mendDatabase(call decoded, placed []counted) (statements []string) {
 		// The names of services keep their databases apart, until somebody fills in the true host.
 		hosts = []string{call.service + "-" + cmp.Or(system, "database")}
 	}
-	return append(statements, set(attribute(addressKey), literal(hosts[0]), append(where, isAbsent(addressKey))...))
+	for _, key := range semconv.CalledHost { // a guess must not replace the host that another client has under an earlier key
+		where = append(where, isAbsent(key))
+	}
+	return append(statements, set(attribute(addressKey), literal(hosts[0]), where...))
 }

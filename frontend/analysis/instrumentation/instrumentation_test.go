@@ -60,6 +60,8 @@ func (s *site) span(parent *ptrace.Span, service string, kind ptrace.SpanKind, a
 		switch {
 		case key == "name":
 			span.Name = value
+		case key == "scope":
+			span.Scope = value
 		case a == "service.version":
 			delete(span.Resource, key)
 		case strings.HasPrefix(key, "service.") || strings.HasPrefix(key, "k8s."):
