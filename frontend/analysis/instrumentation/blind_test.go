@@ -94,6 +94,11 @@ var blindSpots = []struct {
 		event(run, "before ExceptionTranslationFilter")
 		event(run, "the lookup of the avatar has failed")
 	}), "", ""},
+	{"words that deny a failure, and settings", twelve(func(s *site, at time.Duration) {
+		event(s.consume(at), "completed without errors")
+		event(s.consume(at), "0 failed")
+		s.consume(at, "job.failure_ttl=3600", "job.ignoreErrors=true", "bus.error_queue=errors")
+	}), "", ""},
 	{"an order has failed", twelve(func(s *site, at time.Duration) { s.serve(at, "GET /order", 200, "order.status=failed") }), "", ""},
 	{"a flag's hook records an exception", twelve(func(s *site, at time.Duration) {
 		event(s.span(nil, "pay", server, at, ms, "rpc.system=grpc", "rpc.grpc.status_code=0"), "exception")

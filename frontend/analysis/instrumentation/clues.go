@@ -8,6 +8,8 @@ import (
 var (
 	// failureEvent is a short name such as "job failed". A sentence is a log line, which may be about anything.
 	failureEvent = patternOf(`(?i:(\w+[ .:/-]){0,2}\w*(fail|failed|failure|error|errored|errors))`)
+	// denial is such a name that says the opposite, as "no errors" does.
+	denial = patternOf(`(?i:(.*[ .:/_-])?(no|not|without|zero|0)[ .:/_-]?(fail|error).*)`)
 	// failureState is the value of an attribute such as job.state, and noError that of an attribute for errors that has none.
 	failureState = patternOf(`(?i:fail|failed|failure|error|errored|exception|fatal|crashed|dead)`)
 	noError      = patternOf(`(?i:|0|0\.0|false|no|none|null|nil|<nil>|undefined|n/a|ok|success|no_?error|_other|\[\]|\{\})`)
@@ -27,11 +29,15 @@ const (
 // aboutOthers are words in the keys of settings, of earlier attempts and of errors that were handled.
 var aboutOthers = []string{
 	"max", "limit", "threshold", "rate", "ratio", "on", "handler", "handled", "retry", "retries", "attempts", "previous", "last", "cache", "flag", "log",
+	"ignore", "ignored", "allow", "allowed", "expected",
 }
+
+// aboutHandling are the last words in the keys of settings for what to do after a failure, such as "failure_ttl".
+var aboutHandling = []string{"policy", "strategy", "mode", "callback", "ttl", "queue", "topic", "url"}
 
 func clueOf(key keyWords) clue {
 	switch {
-	case key.has(aboutOthers...):
+	case key.has(aboutOthers...), key.endsWith(aboutHandling...):
 		return noClue
 	case key.has("error", "errors", "err", "exception", "failed", "failure"):
 		return errorClue

@@ -149,7 +149,7 @@ func (f *FailureSearch) queries(ctx context.Context, own string) (map[sign]strin
 	}
 	const isOutgoing = "(kind = client || kind = producer)"
 	conditions := map[sign][]string{
-		errorWords:     {"event:name " + failureEvent.comparison()},
+		errorWords:     {"event:name " + failureEvent.comparison() + " && event:name !~ " + strconv.Quote(denial.text)},
 		exceptionEvent: {`event:name = "exception"`},
 	}
 	for _, key := range keys {

@@ -134,7 +134,7 @@ func (c *checker) standsFor(inner, operation string) bool {
 func failureIn(s decoded) string {
 	hasException := false
 	for _, e := range s.Events().All() {
-		if failureEvent.whole.MatchString(e.Name()) {
+		if failureEvent.whole.MatchString(e.Name()) && !denial.whole.MatchString(e.Name()) {
 			return "spanevent.name == " + literal(e.Name())
 		}
 		hasException = hasException || e.Name() == "exception"
