@@ -310,6 +310,20 @@ func TestEntriesCorrectTheCounts(t *testing.T) {
 	}
 }
 
+func TestEntriesSpareOtherRequests(t *testing.T) {
+	s := newSite(t)
+	twelve(func(s *site, at time.Duration) {
+		s.call(s.serve(at, "POST /pay", 422), ms, "bank", 503)
+		s.call(s.serve(at, "POST /pay", 422), ms, "bank", 402)
+		s.call(s.serve(at, "GET /*", 404), ms, "pages", 503)
+		s.serve(at, "GET /cart", 404)
+	})(s)
+	s.Push(tenant.Single, true)
+	if got := s.check("pay"); summary(got) != "hidden-failures 24" || got[0].Outcomes != nil {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestEveryKindCanBeDismissed(t *testing.T) {
 	if kinds := slices.Sorted(maps.Keys(wordsOf)); fmt.Sprint(kinds) != fmt.Sprint(limits.NoticeKinds) {
 		t.Errorf("the kinds are %v, and the limits know %v", kinds, limits.NoticeKinds)

@@ -5,11 +5,13 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 const (
@@ -54,6 +56,9 @@ func (c *checker) checkFailures(ctx context.Context) error {
 	if from > in.Start {
 		in.Start, in.shortened = min(from, found[len(found)-1].request.Start), true
 	}
+	if err := c.mendCodes(ctx, &n, found, in); err != nil {
+		return err
+	}
 	if err := c.mendFailures(ctx, &n, found); err != nil {
 		return err
 	}
@@ -91,19 +96,49 @@ func (c *checker) whereFailuresAreRare(ctx context.Context, found []Hidden) ([]H
 	return slices.DeleteFunc(found, func(h Hidden) bool { return hidden[h.Operation] == 0 }), err
 }
 
-// mendFailures adds what makes the failures count. A Collector sees one span at a time, so it can only mark a span that speaks of
-// its own failure. If that lies below the request, it must become the request.
+// isNameable reports whether an entry can name an operation without naming others too.
+func isNameable(operation string) bool { return operation != "" && !strings.Contains(operation, "*") }
+
+// mendCodes adds the entries that make a failure of an operation's code, if nearly all requests with that code were found in a
+// period. Otherwise true refusals would count as failures too.
+func (c *checker) mendCodes(ctx context.Context, n *Notice, found []Hidden, in period) error {
+	isFound := map[trace.ID]bool{}
+	for _, h := range found {
+		isFound[h.Trace] = true
+	}
+	var tried []string
+	for _, h := range found {
+		code := h.request.Code()
+		entry := c.entry(h.Operation+" | "+code.String(), string(derived.OutcomeFailed))
+		if code == 0 || !isNameable(h.Operation) || len(tried) == maxRemedies || slices.Contains(tried, entry) {
+			continue
+		}
+		tried = append(tried, entry)
+		withCode := traffic.And(c.own, c.profile.Condition(derived.RoleRequest), traffic.OfOperation(h.Operation), traffic.OfCode(code))
+		sample, err := c.readSample(ctx, "{ "+withCode+" }", new(in))
+		if err != nil {
+			return err
+		}
+		all := slices.Concat(sample...)
+		hidden := slices.DeleteFunc(slices.Clone(all), func(s counted) bool { return !isFound[s.trace] })
+		if len(hidden) > 0 && isMostOf(hidden, all) {
+			n.Outcomes = append(n.Outcomes, entry)
+		}
+	}
+	return nil
+}
+
+// mendFailures adds what makes the failures of requests without a code count. A Collector sees one span at a time, so it can only
+// mark a span that speaks of its own failure. If that lies below the request, it must become the request.
 func (c *checker) mendFailures(ctx context.Context, n *Notice, found []Hidden) error {
 	var speaking []counted
 	shown := map[[2]string]int{}
 	for _, h := range found {
-		isRequest := h.evidence.ID == h.request.ID
-		switch code := h.request.Code(); {
-		case code != 0:
-			n.Outcomes = addNew(n.Outcomes, c.entry(h.Operation+" | "+code.String(), string(derived.OutcomeFailed)))
+		switch {
+		case h.request.Code() != 0:
 			continue
-		case isRequest:
-		case h.sign != failedCall && c.standsFor(h.evidence.Operation, h.Operation):
+		case h.evidence.ID == h.request.ID:
+		case h.sign != failedCall && isNameable(h.Operation) && isNameable(h.evidence.Operation) && c.standsFor(h.evidence.Operation, h.Operation):
 			n.Roles = addNew(n.Roles, c.entry(h.evidence.Operation, string(derived.RoleRequest)), c.entry(h.Operation, string(derived.RoleRepeat)))
 		default:
 			continue
