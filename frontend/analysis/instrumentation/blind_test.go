@@ -324,6 +324,20 @@ func TestEntriesSpareOtherRequests(t *testing.T) {
 	}
 }
 
+func TestVeryLongNameBecomesNoPattern(t *testing.T) {
+	var list []decoded
+	for id := range byte(2) {
+		s := ptrace.NewSpan()
+		s.SetSpanID([8]byte{id + 1})
+		s.SetName(strings.Repeat("x", 4<<20))
+		s.Attributes().PutStr("acme.document", "query Cart { id }")
+		list = append(list, decoded{s, "pay"})
+	}
+	if statements := mendGraphQL(list); statements != nil {
+		t.Errorf("got %d statements", len(statements))
+	}
+}
+
 func TestEveryKindCanBeDismissed(t *testing.T) {
 	if kinds := slices.Sorted(maps.Keys(wordsOf)); fmt.Sprint(kinds) != fmt.Sprint(limits.NoticeKinds) {
 		t.Errorf("the kinds are %v, and the limits know %v", kinds, limits.NoticeKinds)

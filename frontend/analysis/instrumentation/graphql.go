@@ -24,6 +24,9 @@ var (
 // operationParts takes the type and the name from an operationTitle or a document.
 var operationParts = regexp.MustCompile(`^\s*(?P<type>query|mutation|subscription)\s*(?P<name>\w*)`)
 
+// maxNameBytes limits the span names that become patterns. Package regexp refuses a very long one.
+const maxNameBytes = 1000
+
 var typeInName = regexp.MustCompile(operationType.text)
 
 // checkGraphQL finds the GraphQL requests of a service in which Clew sees no operation. Their path shows them, or a span has a
@@ -68,7 +71,9 @@ func (c *checker) checkGraphQL(ctx context.Context) error {
 
 // mendGraphQL returns the statements that make operations and resolvers of the spans of some requests.
 func mendGraphQL(list []decoded) (statements []string) {
-	operations := slices.DeleteFunc(slices.Clone(list), func(s decoded) bool { return s.pathKey() != "" || mendOperation(s, true) == nil })
+	operations := slices.DeleteFunc(slices.Clone(list), func(s decoded) bool {
+		return len(s.Name()) > maxNameBytes || s.pathKey() != "" || mendOperation(s, true) == nil
+	})
 	if len(operations) == 0 {
 		return nil
 	}
