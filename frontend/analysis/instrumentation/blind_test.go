@@ -235,6 +235,11 @@ var blindSpots = []struct {
 		twelve(func(s *site, at time.Duration) { s.query(s.query(s.serve(at, "GET /cart", 200), "pay", mapper...), "pay", hosted...) })(s)
 		s.query(s.serve(20*time.Minute, "GET /cart", 200), "pay", mapper...)
 	}, "", ""},
+	{"its driver's host is named like the system", twelve(func(s *site, at time.Duration) {
+		driver := attrs("db.system.name=postgresql", "server.address=postgres")
+		s.query(s.query(s.serve(at, "GET /cart", 200), "pay", "scope=mapper", "db.system.name=postgresql"), "pay", driver...)
+		s.query(s.span(nil, "web", server, at, 9*ms), "web", driver...)
+	}), "", ""},
 	{"the host has the name of its system", twelve(func(s *site, at time.Duration) {
 		s.query(s.serve(at, "GET /cart", 200), "pay", "db.system=mysql")
 		s.query(s.span(nil, "web", server, at, 9*ms), "web", "db.system=mysql", "server.address=mysql")
