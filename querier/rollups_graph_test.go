@@ -313,6 +313,7 @@ func TestConditionsOfPeers(t *testing.T) {
 		"a client DB=postgresql AT=localhost PORT=5432 db.name=x", "a client DB=postgresql AT=127.0.0.1 db.name=x", "a client DB=postgresql AT=localhost db.name=y",
 		"a client DB=postgresql AT=localhost:5433 db.name=x", "a client DB=redis AT=::1 PORT=6380 db.name=1", "a client DB=redis AT=localhost", "a client DB=Redis",
 		"a client DB=mysql net.peer.ip=127.0.0.1 db.name=x", "a client DB=mysql AT=0:0:0:0:0:0:0:1 db.name=x", "a client DB=mysql net.peer.ip=10.0.0.2 db.name=x",
+		"a client DB=postgres AT=localhost", "a client DB=postgres AT=postgres",
 		"a client DB=redis network.peer.address=::1 PORT=6380", "a client network.peer.address=0:0:0:0:0:0:0:1 PORT=81",
 		"a client URL=https://me:pw@Pay.example.com:8443/x", "a client http.url=https://other.example.com/pay.example.com",
 		"a client URL=http://localhost:81/x", "a client AT=localhost PORT=81", "a client AT=localhost", "a client network.peer.address=10.0.0.1",
@@ -329,7 +330,7 @@ func TestConditionsOfPeers(t *testing.T) {
 	}, ";"))
 	q := newQuerier(sets{setOf(t, slices.Concat(spans...))}, newMemoryBlocks(nil))
 	edges, err := q.Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
-	if err != nil || len(edges.Series) != 27 {
+	if err != nil || len(edges.Series) != 29 {
 		t.Fatal(edges, err)
 	}
 	for _, s := range edges.Series {

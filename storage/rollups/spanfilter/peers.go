@@ -180,7 +180,7 @@ func (scope spanNames) namesDatabase(name string) string {
 func (scope spanNames) namesLocalDatabase(name, isCache string) string {
 	server, database, _ := strings.Cut(name, "/")
 	system, port := naming.SplitPort(server)
-	if system != strings.ToLower(system) {
+	if system != naming.LocalDatabase(system, "", "") { // no local database has this spelling
 		return "false"
 	}
 	terms := []string{scope.some(matchesWord(naming.Spellings(system)...), naming.DatabaseSystem), scope.named(database, naming.Database)}
