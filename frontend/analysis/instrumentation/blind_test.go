@@ -232,7 +232,9 @@ var blindSpots = []struct {
 	}), "", ""},
 	{"a mapper is seldom without its driver", func(s *site) {
 		mapper := attrs("scope=mapper", "db.system.name=postgresql")
-		twelve(func(s *site, at time.Duration) { s.query(s.query(s.serve(at, "GET /cart", 200), "pay", mapper...), "pay", hosted...) })(s)
+		twelve(func(s *site, at time.Duration) {
+			s.query(s.query(s.serve(at, "GET /cart", 200), "pay", mapper...), "pay", hosted...)
+		})(s)
 		s.query(s.serve(20*time.Minute, "GET /cart", 200), "pay", mapper...)
 	}, "", ""},
 	{"its driver's host is named like the system", twelve(func(s *site, at time.Duration) {
