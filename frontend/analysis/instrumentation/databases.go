@@ -13,8 +13,6 @@ import (
 	"github.com/clewtrace/clew/storage/semconv"
 )
 
-const addressKey, systemKey, queryKey = "server.address", "db.system.name", "db.query.text"
-
 var (
 	// embeddedSystem has the databases that usually run within their client.
 	embeddedSystem = patternOf(`(?i:.*sqlite.*|libsql|h2|h2database|hsqldb|derby|duckdb|pglite|leveldb|rocksdb|lmdb|bbolt|boltdb|badger|pebble|realm|litedb|.*memory.*)`)
@@ -150,14 +148,14 @@ func mendDatabase(call decoded, placed []counted) (statements []string) {
 		if own := call.systemKey(); own != "" {
 			system, value = call.text(own), attribute(own)
 		}
-		statements = append(statements, copyTo(queryKey, key, where...))
+		statements = append(statements, copyTo(semconv.DBQueryText, key, where...))
 		where = append(where, isPresent(key))
-		statements = append(statements, set(attribute(systemKey), value, where...))
+		statements = append(statements, set(attribute(semconv.DBSystemName), value, where...))
 	} else {
 		return nil
 	}
 	if key := call.hostKey(); key != "" {
-		return append(statements, copyTo(addressKey, key, where...))
+		return append(statements, copyTo(semconv.ServerAddress, key, where...))
 	}
 	var hosts []string
 	for _, s := range placed {
@@ -172,5 +170,5 @@ func mendDatabase(call decoded, placed []counted) (statements []string) {
 	for _, key := range semconv.CalledHost { // a guess must not replace the host that another client has under an earlier key
 		where = append(where, isAbsent(key))
 	}
-	return append(statements, set(attribute(addressKey), literal(hosts[0]), where...))
+	return append(statements, set(attribute(semconv.ServerAddress), literal(hosts[0]), where...))
 }

@@ -10,9 +10,8 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/semconv"
 )
-
-const graphQLType, graphQLName, graphQLPath = "graphql.operation.type", "graphql.operation.name", "graphql.field.path"
 
 var (
 	operationType = patternOf(`(?i:query|mutation|subscription)`)
@@ -84,8 +83,8 @@ func mendGraphQL(list []decoded) (statements []string) {
 	statements = mendOperation(last, !slices.ContainsFunc(list, func(s decoded) bool {
 		return s.TraceID() == trace && s.SpanID() != last.SpanID() && mendOperation(s, true) != nil
 	}))
-	if i := slices.IndexFunc(list, func(s decoded) bool { return s.pathKey() != "" }); i >= 0 && list[i].pathKey() != graphQLPath {
-		statements = append(statements, copyTo(graphQLPath, list[i].pathKey(), inService(list[i].service)))
+	if i := slices.IndexFunc(list, func(s decoded) bool { return s.pathKey() != "" }); i >= 0 && list[i].pathKey() != semconv.GraphQLFieldPath {
+		statements = append(statements, copyTo(semconv.GraphQLFieldPath, list[i].pathKey(), inService(list[i].service)))
 	}
 	return statements
 }
@@ -145,11 +144,11 @@ func mendOperation(s decoded, isAlone bool) []string {
 		return nil
 	}
 	// Clew takes a span for an operation only if its name begins with the type.
-	isMapped := []string{inService(s.service), isPresent(graphQLType)}
+	isMapped := []string{inService(s.service), isPresent(semconv.GraphQLOperationType)}
 	return []string{
-		set(attribute(graphQLType), kind, where...),
-		set(attribute(graphQLName), name, where...),
-		set("span.name", attribute(graphQLType), isMapped...),
-		set("span.name", fmt.Sprintf(`Concat([span.name, %s], " ")`, attribute(graphQLName)), append(isMapped, isPresent(graphQLName), attribute(graphQLName)+` != ""`)...),
+		set(attribute(semconv.GraphQLOperationType), kind, where...),
+		set(attribute(semconv.GraphQLOperationName), name, where...),
+		set("span.name", attribute(semconv.GraphQLOperationType), isMapped...),
+		set("span.name", fmt.Sprintf(`Concat([span.name, %s], " ")`, attribute(semconv.GraphQLOperationName)), append(isMapped, isPresent(semconv.GraphQLOperationName), attribute(semconv.GraphQLOperationName)+` != ""`)...),
 	}
 }

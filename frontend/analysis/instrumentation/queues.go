@@ -11,9 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/naming"
+	"github.com/clewtrace/clew/storage/semconv"
 )
-
-const destinationKey = "messaging.destination.name"
 
 // checkQueues finds the runs that name no queue: those of consumers, and other work that a producer has caused.
 func (c *checker) checkQueues(ctx context.Context) error {
@@ -72,8 +71,8 @@ func mendQueue(run decoded) (statements []string) {
 	for _, things := range [][]string{{"queue", "queuename", "topic"}, {"destination", "tube", "stream", "channel", "subject"}} {
 		if key := run.keyOf(func(key keyWords, _ string) bool { return key.names(things...) }); key != "" {
 			// The producers are in other services.
-			return append(statements, copyTo(destinationKey, key, "(span.kind == SPAN_KIND_CONSUMER or span.kind == SPAN_KIND_PRODUCER)"))
+			return append(statements, copyTo(semconv.DestinationName, key, "(span.kind == SPAN_KIND_CONSUMER or span.kind == SPAN_KIND_PRODUCER)"))
 		}
 	}
-	return append(statements, set(attribute(destinationKey), literal(run.Name()), inService(run.service), isNamed(run.Name())))
+	return append(statements, set(attribute(semconv.DestinationName), literal(run.Name()), inService(run.service), isNamed(run.Name())))
 }

@@ -48,18 +48,18 @@ var wordsOf = map[Kind]words{
 	UnnamedGraphQL: {
 		many: "GraphQL requests count as plain HTTP requests",
 		harm: "All queries and mutations are one operation. GraphQL answers 200 after an error too, so SLOs and alerts miss these failures.",
-		remedy: "Add the instrumentation for the GraphQL server. If it has spans of its own, give the span of the operation `" + graphQLType + "` and `" + graphQLName +
-			"`, and those of resolvers `" + graphQLPath + "`.",
+		remedy: "Add the instrumentation for the GraphQL server. If it has spans of its own, give the span of the operation `" + semconv.GraphQLOperationType + "` and `" + semconv.GraphQLOperationName +
+			"`, and those of resolvers `" + semconv.GraphQLFieldPath + "`.",
 	},
 	UnnamedQueue: {
 		many:   "runs of a consumer name no queue",
 		harm:   "The map lacks the queue, or shows all queues as one. A backlog shows no lag, and opens no incident.",
-		remedy: "Give the span of a run the kind `CONSUMER`, and set `" + destinationKey + "` on it and on the producer's span.",
+		remedy: "Give the span of a run the kind `CONSUMER`, and set `" + semconv.DestinationName + "` on it and on the producer's span.",
 	},
 	UnnamedDatabase: {
 		many:   "calls to a database name no host",
 		harm:   "The map lacks the database, shows it as two nodes, or shows several as one. One fault can then page twice, or be blamed on the wrong node.",
-		remedy: "Set `" + addressKey + "` and `" + systemKey + "` on these spans, as the other clients of the database do, or add the instrumentation for the driver.",
+		remedy: "Set `" + semconv.ServerAddress + "` and `" + semconv.DBSystemName + "` on these spans, as the other clients of the database do, or add the instrumentation for the driver.",
 	},
 	BrokenContext: {
 		harm: "Each of these requests is two traces. The map shows the callee as called by a user, and incident detection and the breakdown cannot follow a fault into it.",
