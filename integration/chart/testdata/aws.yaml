@@ -1011,6 +1011,7 @@ metadata:
     app.kubernetes.io/component: distributor
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -1049,6 +1050,7 @@ metadata:
     app.kubernetes.io/component: frontend
 spec:
   minAvailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -1068,6 +1070,7 @@ metadata:
     app.kubernetes.io/component: querier
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -1087,6 +1090,7 @@ metadata:
     app.kubernetes.io/component: compactor
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -1106,6 +1110,7 @@ metadata:
     app.kubernetes.io/component: gateway
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"

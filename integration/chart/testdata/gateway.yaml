@@ -1029,6 +1029,7 @@ metadata:
     app.kubernetes.io/component: distributor
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -1067,6 +1068,7 @@ metadata:
     app.kubernetes.io/component: frontend
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -1086,6 +1088,7 @@ metadata:
     app.kubernetes.io/component: querier
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -1105,6 +1108,7 @@ metadata:
     app.kubernetes.io/component: compactor
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -1124,6 +1128,7 @@ metadata:
     app.kubernetes.io/component: gateway
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -1168,13 +1173,17 @@ metadata:
     example.com/team: observability
 spec:
   parentRefs:
-    - name: public
+    - group: gateway.networking.k8s.io
+      kind: Gateway
+      name: public
       namespace: gateways
   hostnames:
     - clew.example.com
   rules:
-    - backendRefs:
-        - {name: traces-clew-gateway, port: 8080}
+    - matches:
+        - path: {type: PathPrefix, value: /}
+      backendRefs:
+        - {group: "", kind: Service, name: traces-clew-gateway, port: 8080, weight: 1}
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: BackendTLSPolicy

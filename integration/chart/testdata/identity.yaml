@@ -60,12 +60,16 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
 spec:
   parentRefs:
-    - name: public
+    - group: gateway.networking.k8s.io
+      kind: Gateway
+      name: public
   hostnames:
     - traces.example.com
   rules:
-    - backendRefs:
-        - {name: traces-frontend, port: 16686}
+    - matches:
+        - path: {type: PathPrefix, value: /}
+      backendRefs:
+        - {group: "", kind: Service, name: traces-frontend, port: 16686, weight: 1}
 ---
 apiVersion: route.openshift.io/v1
 kind: Route

@@ -101,12 +101,16 @@ metadata:
     helm.sh/chart: clew-0.7.0-dev
 spec:
   parentRefs:
-    - name: public
+    - group: gateway.networking.k8s.io
+      kind: Gateway
+      name: public
   hostnames:
     - clew.example.com
   rules:
-    - backendRefs:
-        - {name: traces-clew-gateway, port: 8080}
+    - matches:
+        - path: {type: PathPrefix, value: /}
+      backendRefs:
+        - {group: "", kind: Service, name: traces-clew-gateway, port: 8080, weight: 1}
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: BackendTLSPolicy

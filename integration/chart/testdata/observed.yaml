@@ -831,6 +831,7 @@ metadata:
     app.kubernetes.io/component: distributor
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -869,6 +870,7 @@ metadata:
     app.kubernetes.io/component: frontend
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -888,6 +890,7 @@ metadata:
     app.kubernetes.io/component: querier
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -907,6 +910,7 @@ metadata:
     app.kubernetes.io/component: compactor
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"

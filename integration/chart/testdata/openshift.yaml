@@ -812,6 +812,7 @@ metadata:
     app.kubernetes.io/component: distributor
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -850,6 +851,7 @@ metadata:
     app.kubernetes.io/component: frontend
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -869,6 +871,7 @@ metadata:
     app.kubernetes.io/component: querier
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -888,6 +891,7 @@ metadata:
     app.kubernetes.io/component: compactor
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -907,6 +911,7 @@ metadata:
     app.kubernetes.io/component: gateway
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"

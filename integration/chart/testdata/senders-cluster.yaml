@@ -821,6 +821,7 @@ metadata:
     app.kubernetes.io/component: distributor
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -859,6 +860,7 @@ metadata:
     app.kubernetes.io/component: frontend
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -878,6 +880,7 @@ metadata:
     app.kubernetes.io/component: querier
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -897,6 +900,7 @@ metadata:
     app.kubernetes.io/component: compactor
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"
@@ -916,6 +920,7 @@ metadata:
     app.kubernetes.io/component: gateway
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: "clew"

@@ -13,6 +13,10 @@ metadata:
     app.kubernetes.io/component: {{ $name }}
 spec:
   {{- toYaml ($s.podDisruptionBudget | default (dict "maxUnavailable" 1)) | nindent 2 }}
+  {{- /* Unready pods must not block a drain. But an unready ingester may be replaying spans that queries need. */}}
+  {{- if ne $name "ingester" }}
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  {{- end }}
   selector:
     matchLabels:
       {{- include "clew.selector" $ | nindent 6 }}

@@ -46,15 +46,21 @@ metadata:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
+  {{- /* The Gateway API's defaults are written out, because Argo CD shows a route without them as out of sync. */}}
   parentRefs:
-    {{- toYaml $v.httpRoute.parentRefs | nindent 4 }}
+    {{- range $v.httpRoute.parentRefs }}
+    {{- $parent := mergeOverwrite (dict "group" "gateway.networking.k8s.io" "kind" "Gateway") . }}
+    {{- list $parent | toYaml | nindent 4 }}
+    {{- end }}
   {{- with $v.httpRoute.hostnames }}
   hostnames:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   rules:
-    - backendRefs:
-        - {name: {{ $to }}, port: {{ ternary 8080 16686 $v.gateway.enabled }}}
+    - matches:
+        - path: {type: PathPrefix, value: /}
+      backendRefs:
+        - {group: "", kind: Service, name: {{ $to }}, port: {{ ternary 8080 16686 $v.gateway.enabled }}, weight: 1}
 {{- if $tls }}
 ---
 apiVersion: gateway.networking.k8s.io/v1
