@@ -21,7 +21,11 @@ func (p *process) openArchive(context.Context) (err error) {
 	}
 	manifests := p.manifests
 	if manifests == nil {
-		if manifests, err = manifest.Open(p.store, manifest.Options{Logger: p.component("manifest")}); err != nil {
+		o := manifest.Options{Logger: p.component("manifest")}
+		if bucket, ok := p.store.(stores.Probed); ok {
+			o.FindMode = bucket.LacksConditions
+		}
+		if manifests, err = manifest.Open(p.store, o); err != nil {
 			return err
 		}
 	}

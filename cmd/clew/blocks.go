@@ -25,8 +25,8 @@ func (p *process) openBlocks(ctx context.Context) error {
 	p.stores.Store = p.watched(p.stores.Store)
 	p.atEnd(p.stores.Close)
 	p.background(p.stores.Run)
-	p.manifests, err = manifest.Open(p.stores.Store, manifest.Options{Cluster: p.stores.Cluster, ListMode: p.stores.NoConditions, Shared: p.c.Ring.Enabled, Changed: p.notifier(ring.BlocksChanged),
-		Forward: p.forwardChanges, Logger: p.component("manifest"), Registerer: p.reg})
+	p.manifests, err = manifest.Open(p.stores.Store, manifest.Options{Cluster: p.stores.Cluster, ListMode: p.stores.NoConditions, FindMode: p.stores.LacksConditions,
+		Shared: p.c.Ring.Enabled, Changed: p.notifier(ring.BlocksChanged), Forward: p.forwardChanges, Logger: p.component("manifest"), Registerer: p.reg})
 	if err != nil {
 		return err
 	}

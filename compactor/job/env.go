@@ -71,13 +71,22 @@ type Env struct {
 	history atomic.Pointer[retention.History] // see Intern
 }
 
+// CheckThinning returns an error if blocks must not be thinned. A process that has started before its bucket
+// knows that only after it has read a manifest.
+func (c *Config) CheckThinning(manifests *manifest.Manifests, inCluster bool) error {
+	if c.Thins() && inCluster && manifests.ListMode() {
+		return errors.New("retention rules and compactor.rollup_retention need a store with conditional writes in a cluster, because two compactors could otherwise count removed spans twice")
+	}
+	return nil
+}
+
 // NewEnv checks a configuration, and fills in the options that are nil.
 func NewEnv(manifests *manifest.Manifests, store backend.Store, cfg Config, o Options) (*Env, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if cfg.Thins() && o.Owns != nil && manifests.ListMode() {
-		return nil, errors.New("retention rules and compactor.rollup_retention need a store with conditional writes in a cluster, because two compactors could otherwise count removed spans twice")
+	if err := cfg.CheckThinning(manifests, o.Owns != nil); err != nil {
+		return nil, err
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

@@ -22,6 +22,9 @@ import (
 
 // Thin runs one thinning. It returns the sum of its merges.
 func (th *Thinner) Thin(ctx context.Context, s *manifest.State, order retention.Job) (*block.Merged, error) {
+	if err := th.Config.CheckThinning(th.Manifests, th.Owns != nil); err != nil {
+		return nil, err
+	}
 	cache, _, err := job.ReadingMemory()
 	if err != nil {
 		return nil, err

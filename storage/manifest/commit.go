@@ -113,7 +113,7 @@ func (l *tenantManifest) write(ctx context.Context) {
 			continue
 		}
 		next, needs := apply(base.state, batch)
-		if (base.at.IsZero() || l.listMode) && needs.IsZero() {
+		if (base.at.IsZero() || l.ListMode()) && needs.IsZero() {
 			needs = batch[0].at
 		}
 		if base.at.Before(needs) { // a no-op or refusal is only valid against the newest version
@@ -124,7 +124,7 @@ func (l *tenantManifest) write(ctx context.Context) {
 			continue
 		}
 		if next == base.state && next.Version > 0 {
-			if l.listMode {
+			if l.ListMode() {
 				l.deleteReplaced(ctx, base)
 			}
 			l.finish(batch, next, nil)
@@ -175,7 +175,7 @@ func (l *tenantManifest) save(ctx context.Context, next *State, old backend.Tag)
 	s.format = written
 	r := newRoot(&s)
 	r.tenant = l.id
-	if l.listMode {
+	if l.ListMode() {
 		r.replaces = split(old)
 	}
 	b := r.encode()
@@ -187,7 +187,7 @@ func (l *tenantManifest) save(ctx context.Context, next *State, old backend.Tag)
 	}
 	s.chunks, s.rest, s.storedBlocks, s.storedRemoved, s.rootBytes = r.state.chunks, r.rest, s.Blocks, s.Removed, len(b)
 	failpoint.Reach("swap")
-	if l.listMode {
+	if l.ListMode() {
 		name := newRootName(s.Version)
 		if err := l.store.Put(ctx, l.key(name), b); err != nil {
 			return nil, "", err

@@ -65,7 +65,7 @@ func (l *tenantManifest) setBusy() {
 // forwardBatch asks the committer to commit a batch, if the tenant is busy. It reports whether the
 // committer was asked, in which case the manifest may have changed.
 func (l *tenantManifest) forwardBatch(ctx context.Context, base *State, batch []*change) bool {
-	if l.forward == nil || l.listMode || base.Version == 0 || !l.isBusy() {
+	if l.forward == nil || l.ListMode() || base.Version == 0 || !l.isBusy() {
 		return false
 	}
 	request, ok := encodeChanges(batch)

@@ -112,12 +112,18 @@ func (l *tenantManifest) read(ctx context.Context, at time.Time) (snapshot, erro
 
 // fetch reads the newest version. It returns backend.ErrNotModified if old is still the newest.
 func (l *tenantManifest) fetch(ctx context.Context, old snapshot) (*State, backend.Tag, error) {
-	if l.listMode {
+	if l.ListMode() {
 		return l.fetchHeads(ctx, old)
 	}
 	for {
 		b, tag, err := l.readRoot(ctx, old.tag)
 		if errors.Is(err, backend.ErrNotFound) {
+			if err := l.settleMode(ctx); err != nil {
+				return nil, "", err
+			}
+			if l.ListMode() {
+				return l.fetchHeads(ctx, old)
+			}
 			s, tag, err := l.rootMissing(ctx, old)
 			if errors.Is(err, backend.ErrConflict) {
 				continue // another process created the root
@@ -180,7 +186,7 @@ func (l *tenantManifest) rootMissing(ctx context.Context, old snapshot) (*State,
 	if err != nil {
 		return nil, "", err
 	}
-	if roots != "" && l.listMode || roots == rootName {
+	if roots != "" && l.ListMode() || roots == rootName {
 		return nil, "", backend.ErrConflict
 	}
 	if roots != "" {

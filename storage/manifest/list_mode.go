@@ -24,6 +24,25 @@ import (
 // whenever a root appears, so a manifest contains every change of a manifest with a lower or equal
 // version.
 
+// settleMode makes ListMode final, or returns why the store cannot tell yet.
+func (m *Manifests) settleMode(ctx context.Context) error {
+	if m.findMode == nil {
+		return nil
+	}
+	listMode, err := m.findMode(ctx)
+	if listMode {
+		m.enterListMode()
+	}
+	return err
+}
+
+func (m *Manifests) enterListMode() {
+	if m.listMode.CompareAndSwap(false, true) {
+		m.m.listMode.Set(1)
+		m.log.Warn("the store has no conditional writes: manifests are in LIST mode. Merges may leave duplicate spans for a while, and orphan blocks from crashes are not deleted", "store", m.store)
+	}
+}
+
 // roots lists the names of all roots, newest first. The joined names serve as the manifest's tag.
 func (l *tenantManifest) roots(ctx context.Context) (backend.Tag, error) {
 	var names []string

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,6 +23,10 @@ type Options struct {
 	Cluster string // ID of the cluster that owns the store
 	// ListMode is for a store without conditional writes (backend.ErrNoConditions).
 	ListMode bool
+	// FindMode is for a store that may not have been reached yet. It reports whether the store needs ListMode,
+	// and must be cheap once it has succeeded. It is called before every change, and when a root is missing.
+	// It may be nil.
+	FindMode func(context.Context) (listMode bool, err error)
 	// Shared registers new tenants in TenantsKey, so that other processes find them with DiscoverTenants. It
 	// has no effect in ListMode.
 	Shared bool
@@ -42,7 +47,8 @@ type Options struct {
 type Manifests struct {
 	store    backend.Store
 	cluster  string
-	listMode bool
+	listMode atomic.Bool // never turned off
+	findMode func(context.Context) (bool, error)
 	shared   bool
 	changed  func(tenant.ID)
 	forward  func(context.Context, tenant.ID, []byte) error
@@ -64,14 +70,15 @@ func Open(store backend.Store, o Options) (*Manifests, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	if o.ListMode {
-		o.Logger.Warn("the store has no conditional writes: manifests are in LIST mode. Merges may leave duplicate spans for a while, and orphan blocks from crashes are not deleted", "store", store)
-	}
 	if o.Changed == nil {
 		o.Changed = func(tenant.ID) {}
 	}
-	return &Manifests{store: store, cluster: o.Cluster, listMode: o.ListMode, shared: o.Shared && !o.ListMode, changed: o.Changed,
-		forward: o.Forward, decoded: o.Decoded, limits: defaultLimits, log: o.Logger, m: newMetrics(o.Registerer, o.ListMode), tenants: map[tenant.ID]*tenantManifest{}}, nil
+	m := &Manifests{store: store, cluster: o.Cluster, findMode: o.FindMode, shared: o.Shared, changed: o.Changed,
+		forward: o.Forward, decoded: o.Decoded, limits: defaultLimits, log: o.Logger, m: newMetrics(o.Registerer), tenants: map[tenant.ID]*tenantManifest{}}
+	if o.ListMode {
+		m.enterListMode()
+	}
+	return m, nil
 }
 
 var errNotBuilt = errors.New("the manifest must be rebuilt first: start Clew with this store once")
@@ -115,10 +122,13 @@ func (m *Manifests) Commit(ctx context.Context, id tenant.ID, ops ...Op) (*State
 		m.changed(id)
 		return s, nil
 	}
-	if m.listMode && slices.ContainsFunc(ops, func(o Op) bool { _, is := o.(Abort); return is }) {
+	if err := m.settleMode(ctx); err != nil {
+		return l.cached().state, fmt.Errorf("change manifest of tenant %s: %w", id, err)
+	}
+	if m.ListMode() && slices.ContainsFunc(ops, func(o Op) bool { _, is := o.(Abort); return is }) {
 		return l.cached().state, fmt.Errorf("abort blocks of tenant %s: %w: in LIST mode another process may be adding them", id, ErrRefused)
 	}
-	if m.shared && l.cached().state.Version == 0 {
+	if m.shared && !m.ListMode() && l.cached().state.Version == 0 {
 		// Register the tenant first. Otherwise a crash could leave a manifest that other processes never
 		// discover.
 		if err := m.nameTenant(ctx, id); err != nil {
@@ -129,5 +139,6 @@ func (m *Manifests) Commit(ctx context.Context, id tenant.ID, ops ...Op) (*State
 }
 
 // ListMode reports whether each version is a separate object because the store has no conditional writes.
-// In that mode, the orphans that crashes leave are never aborted.
-func (m *Manifests) ListMode() bool { return m.listMode }
+// In that mode, the orphans that crashes leave are never aborted. With Options.FindMode, it can turn true
+// until the first Commit has succeeded.
+func (m *Manifests) ListMode() bool { return m.listMode.Load() }

@@ -13,9 +13,10 @@ import (
 type metrics struct {
 	reads, swaps, refusals, forwards *prometheus.CounterVec
 	version, rootBytes, intervals    *prometheus.GaugeVec
+	listMode                         prometheus.Gauge
 }
 
-func newMetrics(reg prometheus.Registerer, listMode bool) *metrics {
+func newMetrics(reg prometheus.Registerer) *metrics {
 	f := promauto.With(reg)
 	counter := func(name, help string, label string) *prometheus.CounterVec {
 		return f.NewCounterVec(prometheus.CounterOpts{Name: "clew_storage_manifest_" + name, Help: help}, []string{label})
@@ -32,10 +33,7 @@ func newMetrics(reg prometheus.Registerer, listMode bool) *metrics {
 		rootBytes: gauge("root_bytes", "Size of the manifest's root object, which every update rewrites."),
 		intervals: gauge("coverage_intervals", "Intervals of portions in the manifest's coverage. More than 10,000 suggest that blocks are built out of order or that portions are lost."),
 	}
-	mode := f.NewGauge(prometheus.GaugeOpts{Name: "clew_storage_manifest_list_mode", Help: "1 if the store has no conditional writes, so that each manifest version is a separate object (LIST mode)."})
-	if listMode {
-		mode.Set(1)
-	}
+	m.listMode = f.NewGauge(prometheus.GaugeOpts{Name: "clew_storage_manifest_list_mode", Help: "1 if the store has no conditional writes, so that each manifest version is a separate object (LIST mode)."})
 	return m
 }
 

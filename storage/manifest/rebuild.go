@@ -36,10 +36,13 @@ func (m *Manifests) RebuildCopy(ctx context.Context, id tenant.ID, original back
 }
 
 func (m *Manifests) rebuildFrom(ctx context.Context, id tenant.ID, original backend.Store, replace bool) (*State, error) {
+	if err := m.settleMode(ctx); err != nil {
+		return nil, err
+	}
 	l := m.forTenant(id)
 	var tag backend.Tag
 	var err error
-	if l.listMode {
+	if l.ListMode() {
 		tag, err = l.roots(ctx)
 	} else if _, tag, err = l.store.Read(ctx, l.key(rootName), ""); errors.Is(err, backend.ErrNotFound) {
 		err = nil

@@ -22,8 +22,8 @@ func (bumpVersion) Apply(s *State) (*State, error) { n := *s; return &n, nil }
 // A concurrent writer may have stored a chunk for a version that it has not committed yet. Sweep therefore
 // commits a new version first, which makes that writer fail and retry with new chunks.
 func (m *Manifests) Sweep(ctx context.Context, id tenant.ID) (int, error) {
-	if m.listMode {
-		return 0, nil
+	if err := m.settleMode(ctx); err != nil || m.ListMode() {
+		return 0, err
 	}
 	l := m.forTenant(id)
 	var all []backend.Object

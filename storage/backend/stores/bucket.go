@@ -83,6 +83,21 @@ func probe(ctx context.Context, bucket Bucket) (noConditions bool, err error) {
 	return false, err
 }
 
+// Probed is a store that learns what its bucket can do when it first reaches it.
+type Probed interface {
+	// LacksConditions reports whether conditional writes do not work. It probes the bucket until that has
+	// succeeded once.
+	LacksConditions(context.Context) (bool, error)
+}
+
+// LacksConditions implements Probed.
+func (b *checkedBucket) LacksConditions(ctx context.Context) (bool, error) {
+	if err := b.probed.Pass(ctx); err != nil {
+		return false, err
+	}
+	return b.noConditions.Load(), nil
+}
+
 // ReadRange implements backend.Store.
 func (b *checkedBucket) ReadRange(ctx context.Context, key string, off, length int64) ([]byte, error) {
 	if err := b.verified.Pass(ctx); err != nil {
@@ -217,11 +232,17 @@ func (b *checkedBucket) warnOfKeptObjects(ctx context.Context, log *slog.Logger)
 const retryInterval = 2 * time.Second
 
 // await passes a gate as soon as the bucket answers. It returns a refusal, or nil when it has
-// passed or ctx has ended.
-func await(ctx context.Context, g *backend.Gate) error {
-	for {
-		if err := g.Pass(ctx); err == nil || isRefusal(err) {
+// passed or ctx has ended. An error that would have stopped the start is only logged, because the process
+// holds spans by now, and the bucket's settings can be corrected while it runs.
+func await(ctx context.Context, g *backend.Gate, log *slog.Logger) error {
+	for logged := false; ; {
+		err := g.Pass(ctx)
+		if err == nil || isRefusal(err) {
 			return err
+		}
+		if !logged && !bucket.IsTemporary(err) && !errors.Is(err, backend.ErrUnavailable) && ctx.Err() == nil {
+			logged = true
+			log.Error("the store answers, but cannot be used: blocks stay on the local disk until it can", "err", err)
 		}
 		if !wait.Sleep(ctx, retryInterval) {
 			return nil

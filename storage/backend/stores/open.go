@@ -27,7 +27,8 @@ type Stores struct {
 	MergeDir       string // folder for merges, if blocks are kept elsewhere
 	// DiskCache caches parts of blocks from a bucket. It is nil if there is no disk cache.
 	DiskCache *diskcache.Cache
-	// NoConditions is set if the store was found to ignore the conditions of writes.
+	// NoConditions is set if Open found that the store ignores the conditions of writes. If the bucket was
+	// down, only LacksConditions can tell.
 	NoConditions bool
 
 	dir     *dataDir
@@ -125,6 +126,14 @@ func (s *Stores) passUnlessDown(ctx context.Context, g *backend.Gate) error {
 	return nil
 }
 
+// LacksConditions implements Probed.
+func (s *Stores) LacksConditions(ctx context.Context) (bool, error) {
+	if s.bucket == nil {
+		return false, nil
+	}
+	return s.bucket.LacksConditions(ctx)
+}
+
 // Down reports whether the bucket did not answer in Open.
 func (s *Stores) Down() bool { return s.down }
 
@@ -220,7 +229,7 @@ func (s *Stores) Run(ctx context.Context) error {
 	if s.bucket == nil {
 		return nil
 	}
-	if err := await(ctx, s.bucket.claimed); err != nil {
+	if err := await(ctx, s.bucket.claimed, s.log); err != nil {
 		return err
 	}
 	if s.down && ctx.Err() == nil {

@@ -151,3 +151,27 @@ func TestKinds(t *testing.T) {
 		t.Errorf("storage.backend may be %s, and there are %s", got, want)
 	}
 }
+
+func TestConditionsAreProbedAfterAnOutage(t *testing.T) {
+	proxy := s3test.Start(t).Proxy(t)
+	proxy.Hook(func(string, string) s3test.Fault { return s3test.Fault{Unconditional: true} })
+	proxy.Down()
+	p := onBucket(t, &proxy.Server)
+	s, err := Open(t.Context(), &p.Config, p.dir, nil, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if _, err := s.LacksConditions(t.Context()); err == nil {
+		t.Error("it knows a bucket that it has never reached")
+	}
+	proxy.Up()
+	var lacks bool
+	testwait.Until(t, "the probe", func() bool {
+		lacks, err = s.LacksConditions(t.Context())
+		return err == nil
+	})
+	if !lacks {
+		t.Error("the bucket is said to have conditional writes")
+	}
+}
