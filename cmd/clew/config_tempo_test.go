@@ -83,21 +83,21 @@ func TestFromTempo(t *testing.T) {
 // TestFromTempoByKey covers single keys and errors that the sample files lack.
 func TestFromTempoByKey(t *testing.T) {
 	for in, want := range map[string]string{
-		"server: {http_listen_port: 99999}":                                                        "server.http_listen_port: cannot be converted: ports.tempo: 99999 is above the limit of 65535",
-		"server:\n  http_listen_port: ${PORT}\n":                                                   "  tempo: ${PORT}\n",
-		"server: {http_listen_port: '${PORT:=3200}'}":                                              "variables are ${NAME} or ${NAME:-default}",
-		"compactor: {compaction: {block_retention: 2w}}":                                           "  retention: 336h\n",
-		"overrides: {ingestion_max_attribute_bytes: 5000, max_metrics_duration: 3h}":               "    max_attribute_bytes: 5000\n",
-		"compactor: {compaction: {compacted_block_retention: 1m}}":                                 "compacted_block_retention: cannot be converted: compactor.grace: 1m0s is below 10m30s",
-		"{compactor: {compaction: {block_retention: 1h}}, overrides: {block_retention: 2h}}":       "  retention: 2h\n",
-		"storage: {trace: {backend: s3}}":                                                          "storage.trace.backend: cannot be converted: storage.s3.bucket: must not be empty",
-		"storage: {trace: {backend: s3, s3: {bucket: bucket, secret_key: hush}}}":                  "storage.trace.backend: cannot be converted: storage.s3.access_key_id: must not be empty",
-		"storage: {trace: {backend: s3, s3: {bucket: bucket, hedge_requests_at: 0s, region: eu}}}": "    region: eu\n",
-		"target: metrics-generator":                                                                "target: Clew has no such component",
-		"target: querier":                                                                          "target: cannot be converted: target: querier is a part of a cluster",
-		"{target: all, multitenancy_enable: true}":                                                 "multitenancy_enable: is not a known key of Tempo 2 or 3",
-		"{target: all, \"a\\nb\": {c: hush}}":                                                      `"a\nb": is not a known key`,
-		"":                                                                                         "listen_host: 0.0.0.0\n",
+		"server: {http_listen_port: 99999}":                                                               "server.http_listen_port: cannot be converted: ports.tempo: 99999 is above the limit of 65535",
+		"server:\n  http_listen_port: ${PORT}\n":                                                          "  tempo: ${PORT}\n",
+		"server: {http_listen_port: '${PORT:=3200}'}":                                                     "variables are ${NAME} or ${NAME:-default}",
+		"compactor: {compaction: {block_retention: 2w}}":                                                  "  retention: 336h\n",
+		"overrides: {ingestion_max_attribute_bytes: 5000, max_metrics_duration: 3h}":                      "    max_attribute_bytes: 5000\n",
+		"compactor: {compaction: {compacted_block_retention: 1m}}":                                        "compacted_block_retention: cannot be converted: compactor.grace: 1m0s is below 10m30s",
+		"{compactor: {compaction: {block_retention: 1h}}, overrides: {block_retention: 2h}}":              "  retention: 2h\n",
+		"storage: {trace: {backend: s3}}":                                                                 "storage.trace.backend: cannot be converted: storage.s3.bucket: must not be empty",
+		"storage: {trace: {backend: s3, s3: {bucket: bucket, secret_key: hush}}}":                         "storage.trace.backend: cannot be converted: storage.s3.access_key_id: must not be empty",
+		"storage: {trace: {backend: s3, s3: {bucket: bucket, hedge_requests_at: 0s, region: eu-west-1}}}": "    region: eu-west-1\n",
+		"target: metrics-generator":                                                                       "target: Clew has no such component",
+		"target: querier":                                                                                 "target: cannot be converted: target: querier is a part of a cluster",
+		"{target: all, multitenancy_enable: true}":                                                        "multitenancy_enable: is not a known key of Tempo 2 or 3",
+		"{target: all, \"a\\nb\": {c: hush}}":                                                             `"a\nb": is not a known key`,
+		"":                                                                                                "listen_host: 0.0.0.0\n",
 	} {
 		stdout, notes, err := runFromTempo(t, in, "-")
 		if err != nil || !strings.Contains(stdout, want) && !strings.Contains(notes, want) {

@@ -63,7 +63,7 @@ type Store interface {
 	// it creates the object if none exists. data is at most 5 MiB.
 	//
 	// After any error other than ErrNoConditions the outcome is unknown: read the object to find out. Swap
-	// never retries a write that may have been applied. Do not delete objects that Swap writes, because
+	// repeats only a write that was throttled or not processed. Do not delete objects that Swap writes, because
 	// some servers accept the old tag of a deleted object and recreate it.
 	Swap(ctx context.Context, key string, data []byte, old Tag) (Tag, error)
 	// Delete deletes objects. A missing object is not an error.

@@ -16,13 +16,13 @@ const credentialsRemedy = "set storage.azure.account_key or connection_string, o
 
 var (
 	kindCredentials = &bucket.Kind{Name: "credentials", Remedy: credentialsRemedy}
-	kindNoToken     = &bucket.Kind{Name: "credentials", Remedy: "the identity service does not answer. If this persists, " + credentialsRemedy, Temporary: true}
+	kindNoToken     = &bucket.Kind{Name: "credentials", Remedy: "the identity service does not answer. If this persists, " + credentialsRemedy, Temporary: true, Unprocessed: true}
 	kindSignature   = &bucket.Kind{Name: "credentials", Remedy: "check storage.azure.account_name and the key or signature, and that this machine's clock is within 15 minutes of the true time"}
 	kindContainer   = &bucket.Kind{Name: "bucket", Remedy: "create the container, or correct storage.azure.container"}
 	kindFirewall    = &bucket.Kind{Name: "denied", Remedy: "allow this machine in the storage account's network settings"}
 	kindForeign     = &bucket.Kind{Name: "endpoint", Remedy: "the response is not from Azure Blob Storage: check storage.azure.endpoint and the proxy"}
 	// The metadata service answers 404 or 410 while it is updated, which Azure says takes up to 70 seconds.
-	kindUpdating = &bucket.Kind{Name: kindNoToken.Name, Remedy: kindNoToken.Remedy, Temporary: true, Lasts: 70 * time.Second}
+	kindUpdating = &bucket.Kind{Name: kindNoToken.Name, Remedy: kindNoToken.Remedy, Temporary: true, Unprocessed: true, Lasts: 70 * time.Second}
 
 	errConnectionString = errors.New("want AccountName=…;AccountKey=…, or BlobEndpoint=…;SharedAccessSignature=…, as the Azure portal shows them")
 )

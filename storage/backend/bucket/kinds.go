@@ -26,6 +26,8 @@ type Kind struct {
 	Remedy    string
 	Temporary bool // trying again may help
 	Expected  bool // not a fault of the server or its configuration
+	// Unprocessed says that the request has certainly changed nothing.
+	Unprocessed bool
 	// Lasts is how long such errors are known to go on. Try does not give up sooner.
 	Lasts time.Duration
 }

@@ -45,6 +45,10 @@ func (c *Client) probe(ctx context.Context, s backend.Store) error {
 	if err == nil {
 		tag, err = c.race(ctx, s, key, tag)
 	}
+	if errors.Is(err, backend.ErrNoConditions) {
+		// "Not implemented" may have been about another header, such as that for encryption.
+		err = cmp.Or(s.Put(ctx, key, []byte(key)), err)
+	}
 	if err == nil {
 		var now backend.Tag
 		if _, now, err = s.Read(ctx, key, ""); err == nil && now != tag {
@@ -100,14 +104,14 @@ func (c *Client) SweepProbes(ctx context.Context, s backend.Store, minAge time.D
 	return deleted, young, err
 }
 
-// errNoWinner reports a race that no writer has won.
-var errNoWinner = errors.New("both conditional writes were refused, and neither was applied")
+// ErrNoWinner reports a race of Probe that no writer has won.
+var ErrNoWinner = errors.New("both conditional writes were refused, and neither was applied")
 
 // race lets two writers swap the same tag concurrently, and returns the resulting tag. A server may reject
 // both concurrent writes with 409, in which case race tries again.
 func (c *Client) race(ctx context.Context, s backend.Store, key string, old backend.Tag) (tag backend.Tag, err error) {
 	for range c.cfg.MaxAttempts {
-		if tag, err = c.raceOnce(ctx, s, key, old); !errors.Is(err, errNoWinner) {
+		if tag, err = c.raceOnce(ctx, s, key, old); !errors.Is(err, ErrNoWinner) {
 			break
 		}
 	}
@@ -142,7 +146,7 @@ func (c *Client) raceOnce(ctx context.Context, s backend.Store, key string, old 
 	case lost(0) && lost(1): // the winner's response may have been lost, so that its retry conflicted with its own write
 		now, tag, err := s.Read(ctx, key, "")
 		if text := string(now); errors.Is(err, backend.ErrNotFound) || err == nil && text != data[0] && text != data[1] {
-			return "", fmt.Errorf("replace %s in %s: %w", key, s, errNoWinner)
+			return "", fmt.Errorf("replace %s in %s: %w", key, s, ErrNoWinner)
 		}
 		if err != nil {
 			return "", err

@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -43,4 +44,23 @@ func (c *Client) Try(ctx context.Context, do func() error) error {
 			return err
 		}
 	}
+}
+
+// TryConditional is Try for a conditional write. It repeats the write only if it was not processed, or
+// throttled with status 503. That status gives no guarantee, and a proxy may send it too. So if throttled is
+// not nil, an earlier attempt may have been applied, and may be why the condition of the last one failed.
+func (c *Client) TryConditional(ctx context.Context, send func() error) (throttled, err error) {
+	var last error
+	err = c.Try(ctx, func() error {
+		if last = send(); last == nil {
+			return nil
+		}
+		if k := c.kindOf(last); k == Throttled {
+			throttled = last
+		} else if !k.Unprocessed {
+			return nil
+		}
+		return last
+	})
+	return throttled, cmp.Or(err, last)
 }

@@ -71,12 +71,17 @@ const parallelDeletes = 16
 
 // Delete implements backend.Store.
 func (s *Store) Delete(ctx context.Context, keys ...string) error {
+	return s.DeleteEach(ctx, keys, s.driver.Delete)
+}
+
+// DeleteEach deletes objects with one request each, which send makes.
+func (s *Reader) DeleteEach(ctx context.Context, keys []string, send func(ctx context.Context, name string) error) error {
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(parallelDeletes)
 	for _, key := range keys {
 		all.Go(func() error {
 			err := s.on(ctx, "delete", key, func(ctx context.Context, name string) error {
-				remove := func() error { return s.driver.Delete(ctx, name) }
+				remove := func() error { return send(ctx, name) }
 				return s.client.Try(ctx, func() error { return s.client.Pacer.Change(ctx, remove, tooSoon, name) })
 			})
 			if errors.Is(err, backend.ErrNotFound) {

@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// TooSoon is the kind of status 429. A server sends it before it processes the request, so even a
-// conditional write can be sent again.
-var TooSoon = &Kind{Name: Throttled.Name, Remedy: Throttled.Remedy, Temporary: true}
+// TooSoon is the kind of status 429, which a server sends before it processes the request.
+var TooSoon = &Kind{Name: Throttled.Name, Remedy: Throttled.Remedy, Temporary: true, Unprocessed: true}
 
 // Put implements backend.Store.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
@@ -36,8 +36,7 @@ func (s *Store) putPaced(ctx context.Context, name string, data []byte, old *bac
 	return tag, err
 }
 
-// Swap implements backend.Store with one conditional write. It resends the request only if the server
-// reports that it rejected the request unprocessed.
+// Swap implements backend.Store with one conditional write.
 func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.Tag) (tag backend.Tag, err error) {
 	err = s.on(ctx, "replace", key, func(ctx context.Context, name string) error {
 		if s.noConditions.Load() {
@@ -46,20 +45,19 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 		if len(data) > MaxSwap {
 			return fmt.Errorf("%w: %d bytes, more than %d", ErrLarge, len(data), MaxSwap)
 		}
-		for attempt := 1; ; attempt++ {
-			if tag, err = s.putPaced(ctx, name, data, &old); err == nil && tag == "" {
-				return ErrNoTag
-			} else if err == nil {
-				return nil
-			}
-			switch k := KindOf(err); {
-			case k == Condition, k == Conflict, k == NotFound:
-				return backend.ErrConflict
-			case k != TooSoon || attempt >= s.client.cfg.MaxAttempts:
-				return err
-			}
-			s.client.Metrics.Retries.Inc()
+		throttled, err := s.client.TryConditional(ctx, func() (err error) {
+			tag, err = s.putPaced(ctx, name, data, &old)
+			return err
+		})
+		if err == nil && tag == "" {
+			return ErrNoTag
+		} else if err == nil {
+			return nil
 		}
+		if k := KindOf(err); k == Condition || k == Conflict || k == NotFound {
+			return cmp.Or(throttled, backend.ErrConflict) // the write may have conflicted with itself
+		}
+		return err
 	})
 	if err != nil {
 		return "", err

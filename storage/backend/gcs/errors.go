@@ -16,7 +16,7 @@ const credentialsRemedy = "set storage.gcs.credentials_file, or give this pod or
 
 var (
 	kindCredentials = &bucket.Kind{Name: "credentials", Remedy: credentialsRemedy}
-	kindNoToken     = &bucket.Kind{Name: "credentials", Remedy: "no access token was issued. If this persists, " + credentialsRemedy, Temporary: true}
+	kindNoToken     = &bucket.Kind{Name: "credentials", Remedy: "no access token was issued. If this persists, " + credentialsRemedy, Temporary: true, Unprocessed: true}
 	kindBucket      = &bucket.Kind{Name: "bucket", Remedy: "create the bucket, or correct storage.gcs.bucket"}
 	kindForeign     = &bucket.Kind{Name: "endpoint", Remedy: "the response is not from Google Cloud Storage: check storage.gcs.endpoint and the proxy"}
 )

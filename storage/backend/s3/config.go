@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
@@ -105,7 +104,11 @@ func (c *Config) Check() (out []*setting.Violation) {
 	}
 	if _, err := c.endpoint(); err != nil {
 		check(true, "endpoint", err.Error())
+	} else if err := c.checkHost(); err != nil {
+		check(true, "endpoint", err.Error())
 	}
+	check(strings.HasSuffix(c.Bucket, "--x-s3") || strings.HasSuffix(c.Bucket, "--xa-s3"), "bucket",
+		"is a directory bucket, which cannot list objects in order or by any prefix: use a general purpose bucket")
 	client := c.client()
 	out = append(out, client.Check("")...)
 	check(c.AccessKeyID != "" && c.SecretAccessKey == "", "secret_access_key", "must not be empty if access_key_id is set")
@@ -132,18 +135,6 @@ func (c *Config) CheckFiles() error {
 func (c *Config) client() bucket.Config {
 	return bucket.Config{CAFile: c.CAFile, ProxyURL: c.ProxyURL, PartBytes: c.PartBytes, MaxConnections: c.MaxConnections, ConnectTimeout: c.ConnectTimeout,
 		ResponseTimeout: c.ResponseTimeout, StallTimeout: c.StallTimeout, MaxAttempts: c.MaxAttempts, HedgeAfter: c.HedgeAfter}
-}
-
-// endpoint returns the URL of the server, without a path.
-func (c *Config) endpoint() (*url.URL, error) {
-	if c.Endpoint == "" {
-		return &url.URL{Scheme: "https", Host: "s3.amazonaws.com"}, nil
-	}
-	u, err := url.Parse(c.Endpoint)
-	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil {
-		return nil, fmt.Errorf("%q: want https:// or http://, a host, and an optional port", setting.HideURL(c.Endpoint))
-	}
-	return &url.URL{Scheme: u.Scheme, Host: u.Host}, nil
 }
 
 // encryption returns the server-side encryption for writes, or nil.

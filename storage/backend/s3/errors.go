@@ -14,12 +14,14 @@ import (
 
 // The kinds of errors that only S3 has.
 var (
-	kindExpired     = &bucket.Kind{Name: "expired", Remedy: "the credentials have expired: renew storage.s3.session_token, or use an IAM role, which is renewed automatically", Temporary: true}
+	kindExpired     = &bucket.Kind{Name: "expired", Remedy: "the credentials have expired: renew storage.s3.session_token, or use an IAM role, which is renewed automatically", Temporary: true, Unprocessed: true}
 	kindCredentials = &bucket.Kind{Name: "credentials", Remedy: "set storage.s3.access_key_id and secret_access_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give this machine or pod a role"}
-	kindNoToken     = &bucket.Kind{Name: "credentials", Remedy: "the service that issues the role's credentials is busy or down", Temporary: true}
-	kindClock       = &bucket.Kind{Name: "clock", Remedy: "the clock of this machine is wrong: synchronize it with NTP", Temporary: true}
+	kindNoToken     = &bucket.Kind{Name: "credentials", Remedy: "the service that issues the role's credentials is busy or down", Temporary: true, Unprocessed: true}
+	kindClock       = &bucket.Kind{Name: "clock", Remedy: "the clock of this machine is wrong: synchronize it with NTP", Temporary: true, Unprocessed: true}
 	kindBucket      = &bucket.Kind{Name: "bucket", Remedy: "create the bucket, or correct storage.s3.bucket"}
 	kindRegion      = &bucket.Kind{Name: "region", Remedy: "set storage.s3.region to the region of the bucket"}
+	kindLocked      = &bucket.Kind{Name: bucket.Unsupported.Name, Remedy: "the bucket has Object Lock with a default retention, and Clew must replace and delete objects: remove the default retention, or use another bucket"}
+	kindCustomerKey = &bucket.Kind{Name: bucket.Denied.Name, Remedy: "Amazon blocks SSE-C on new buckets: unblock it in the bucket's encryption settings, or change storage.s3.encryption. Otherwise " + bucket.Denied.Remedy}
 )
 
 // byCode maps the S3 error codes that are more specific than their HTTP status.
@@ -54,8 +56,14 @@ func kindOf(err error) *bucket.Kind {
 		return bucket.Cancelled
 	}
 	if s3, ok := errors.AsType[minio.ErrorResponse](err); ok {
+		if s3.StatusCode == http.StatusTooManyRequests {
+			return bucket.TooSoon
+		}
 		if k := byCode[s3.Code]; k != nil {
 			return k
+		}
+		if s3.Code == "InvalidRequest" && strings.Contains(s3.Message, "Object Lock") {
+			return kindLocked
 		}
 		if strings.Contains(s3.Message, "HTTP request to an HTTPS server") {
 			return bucket.Plain
@@ -95,7 +103,11 @@ func (s *Store) renewing(err error) error {
 // failed wraps an error with the operation, the key, the store and a remedy.
 func (s *Store) failed(op, key string, err error) error {
 	err = classified(err)
-	return configKeys.Failed(op, key, s, err, bucket.KindOf(err))
+	k := bucket.KindOf(err)
+	if k == bucket.Denied && s.cfg.Encryption == "customer" && (op == "write" || op == "replace" || op == "create") {
+		k = kindCustomerKey
+	}
+	return configKeys.Failed(op, key, s, err, k)
 }
 
 // classified gives an error of minio-go its kind and its plain text.

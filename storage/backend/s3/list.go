@@ -3,7 +3,6 @@ package s3
 import (
 	"context"
 	"errors"
-	"iter"
 	"slices"
 	"strings"
 
@@ -70,65 +69,4 @@ func (s *Store) Folders(ctx context.Context, prefix string) (out []string, err e
 	})
 	slices.Sort(out)                // removing the slashes can change the order
 	return slices.Compact(out), err // a resumed listing can repeat a folder
-}
-
-// Delete implements backend.Store.
-func (s *Store) Delete(ctx context.Context, keys ...string) error {
-	if len(keys) > 0 { // the keys belong to one block, and so to one tenant
-		ctx = bucket.WithTenant(ctx, keys[0])
-	}
-	names := make([]string, 0, len(keys))
-	for _, key := range keys {
-		name, err := s.Name(key)
-		if err != nil {
-			return s.failed("delete", key, err)
-		}
-		names = append(names, name)
-	}
-	remove := func() (err error) {
-		names, err = s.deleteOnce(ctx, names)
-		return err
-	}
-	for len(names) > 0 {
-		err := s.try(ctx, func() error { return s.client.Pacer.Change(ctx, remove, tooSoon, names...) })
-		if err != nil {
-			return s.failed("delete", strings.TrimPrefix(names[0], s.Prefix()), err)
-		}
-	}
-	return nil
-}
-
-// deleteOnce sends one round of deletions. It returns the names that were not deleted, and the error for
-// the first of them.
-func (s *Store) deleteOnce(ctx context.Context, names []string) (left []string, err error) {
-	results, err := s.core.RemoveObjectsWithIter(ctx, s.cfg.Bucket, objects(names), minio.RemoveObjectsOptions{})
-	if err != nil {
-		return names, err
-	}
-	for r := range results {
-		if r.Err == nil || minio.ToErrorResponse(r.Err).Code == minio.NoSuchKey {
-			continue
-		}
-		if r.ObjectName == "" { // the whole request failed
-			return names, r.Err
-		}
-		left = append(left, r.ObjectName)
-		if err == nil {
-			err = r.Err
-		}
-	}
-	if err == nil && ctx.Err() != nil {
-		return names, ctx.Err()
-	}
-	return left, err
-}
-
-func objects(names []string) iter.Seq[minio.ObjectInfo] {
-	return func(yield func(minio.ObjectInfo) bool) {
-		for _, n := range names {
-			if !yield(minio.ObjectInfo{Key: n}) {
-				return
-			}
-		}
-	}
 }

@@ -29,6 +29,7 @@ type recorder struct {
 	got     []*http.Request
 	roles   int    // credentials given
 	fail    bool   // answers the next request with ExpiredToken
+	denied  bool   // answers every request with AccessDenied
 	uploads string // the answer to every list of them
 }
 
@@ -76,6 +77,8 @@ func (r *recorder) bucket(w http.ResponseWriter, req *http.Request) {
 	w.Header().Set("ETag", `"tag"`)
 	w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
 	switch op := s3.Operation(req); {
+	case r.denied:
+		refuse(w, http.StatusForbidden, "AccessDenied", "")
 	case r.fail:
 		r.fail = false
 		w.WriteHeader(http.StatusBadRequest)

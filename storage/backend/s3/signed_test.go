@@ -158,7 +158,10 @@ func TestAddressing(t *testing.T) {
 		"path":             {"http://s3.example.com", "path", "s3.example.com", "/bucket/some/x"},
 		"virtual":          {"http://s3.example.com:9000", "virtual", "bucket.s3.example.com:9000", "/some/x"},
 		"auto elsewhere":   {"http://s3.example.com", "auto", "s3.example.com", "/bucket/some/x"},
-		"auto, Amazon":     {"http://s3.amazonaws.com", "auto", "bucket.s3.dualstack.eu-north-1.amazonaws.com", "/some/x"},
+		"auto, Amazon":     {"http://s3.amazonaws.com", "auto", "bucket.s3.eu-north-1.amazonaws.com", "/some/x"},
+		"regional":         {"http://s3.eu-north-1.amazonaws.com", "auto", "bucket.s3.eu-north-1.amazonaws.com", "/some/x"},
+		"dual-stack":       {"http://s3.dualstack.eu-north-1.amazonaws.com", "auto", "bucket.s3.dualstack.eu-north-1.amazonaws.com", "/some/x"},
+		"new region":       {"http://s3.eu-new-9.amazonaws.com", "path", "s3.eu-new-9.amazonaws.com", "/bucket/some/x"},
 		"TLS behind proxy": {"https://example.com", "virtual", "bucket.example.com", "/some/x"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -6,11 +6,9 @@
 package s3
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"sync/atomic"
 	"time"
 
@@ -36,6 +34,8 @@ type Store struct {
 	uploads             chan struct{}      // semaphore for parts being uploaded
 	buffers             chan []byte        // pool of part buffers
 	noConditionalWrites atomic.Bool        // the server was seen to ignore conditions
+	bareTags            atomic.Bool        // the server was seen to match an ETag only without its quotes
+	noBulkDelete        atomic.Bool        // the server was seen to delete only single objects
 	seen                uploadsSeen
 }
 
@@ -62,21 +62,8 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*Store, error) 
 	}
 	s.credentials = newCredentials(&cfg, s.client.RoleTransport())
 	s.clock = &clock{next: s.client.Transport, credentials: s.credentials}
-	// If the region is empty, minio-go asks the server.
-	region := cmp.Or(cfg.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
-	opts := &minio.Options{
-		Creds: s.credentials, Secure: endpoint.Scheme == "https", Region: region,
-		Transport: s.client.Observe(s.clock, bucket.Protocol{Operation: Operation, Inspect: kindOfResponse}),
-		// Disable minio-go's retries, because a conditional write must not be sent twice.
-		MaxRetries: 1,
-	}
-	switch cfg.Addressing {
-	case "path":
-		opts.BucketLookup = minio.BucketLookupPath
-	case "virtual":
-		opts.BucketLookup = minio.BucketLookupDNS
-	}
-	if s.core.Client, err = minio.New(endpoint.Host, opts); err != nil {
+	s.core.Client, err = cfg.newClient(s.credentials, s.client.Observe(s.clock, bucket.Protocol{Operation: Operation, Inspect: kindOfResponse}))
+	if err != nil {
 		return nil, fmt.Errorf("endpoint: %w", err)
 	}
 	return s, nil
@@ -85,7 +72,23 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*Store, error) 
 // Probe is bucket.Client.Probe. If the bucket ignores conditions, Swap fails from then on.
 func (s *Store) Probe(ctx context.Context) error {
 	err := s.client.Probe(ctx, s)
+	if errors.Is(err, bucket.ErrNoWinner) {
+		err = s.probeBareTags(ctx, err)
+	}
 	s.noConditionalWrites.Store(errors.Is(err, backend.ErrNoConditions))
+	return err
+}
+
+// probeBareTags repeats a probe whose conditional writes were all refused, with ETags that lack their quotes.
+// Ceph and DigitalOcean Spaces match only those. It never chooses LIST mode: the refusals may pass, and
+// processes in different modes would not see each other's blocks.
+func (s *Store) probeBareTags(ctx context.Context, refused error) error {
+	s.bareTags.Store(true)
+	err := s.client.Probe(ctx, s)
+	s.bareTags.Store(err == nil)
+	if errors.Is(err, bucket.ErrNoWinner) || errors.Is(err, backend.ErrNoConditions) {
+		return fmt.Errorf("%w: the server refuses writes whose condition holds: check whether a proxy changes ETag or If-Match, or upgrade the server", refused)
+	}
 	return err
 }
 

@@ -18,9 +18,6 @@ import (
 // maxParts is the most that S3 allows for an object.
 const maxParts = 10000
 
-// uploadMarker is the metadata key whose unique value lets an upload recognize the object that it created.
-const uploadMarker = "Clew-Upload"
-
 // upload writes one object. An object that fits into one part takes a single PUT. A larger object uses a
 // multipart upload, which sends parts concurrently while the next part is filled.
 type upload struct {
@@ -95,7 +92,7 @@ func (s *Store) recycle(b []byte) {
 func (u *upload) send() error {
 	if u.id == "" {
 		opts := u.s.putOptions()
-		opts.UserMetadata = map[string]string{uploadMarker: u.mark}
+		opts.UserMetadata = map[string]string{writeMarker: u.mark}
 		err := u.s.try(u.ctx, func() (err error) {
 			u.id, err = u.s.core.NewMultipartUpload(u.ctx, u.s.cfg.Bucket, u.name, opts)
 			return err
@@ -184,12 +181,8 @@ func (u *upload) commit() error {
 
 // exists reports whether the object in the bucket was created by this upload.
 func (u *upload) exists() bool {
-	var o minio.ObjectInfo
-	err := u.s.try(u.ctx, func() (err error) {
-		o, err = u.s.statOnce(u.ctx, u.name)
-		return err
-	})
-	return err == nil && o.UserMetadata[uploadMarker] == u.mark
+	tag, err := u.s.tagIfMarked(u.ctx, u.name, u.mark)
+	return err == nil && tag != ""
 }
 
 // abortTimeout limits the request that aborts a multipart upload.

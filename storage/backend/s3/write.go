@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"uuid"
 
 	"github.com/minio/minio-go/v7"
 
@@ -56,8 +57,7 @@ func (s *Store) put(ctx context.Context, name string, data []byte) error {
 	})
 }
 
-// Swap implements backend.Store with one conditional PUT. It resends the request only if the server
-// reports that it rejected the request unprocessed. The size is limited because not all servers support
+// Swap implements backend.Store with a conditional PUT. The size is limited because not all servers support
 // conditions on multipart uploads.
 func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.Tag) (backend.Tag, error) {
 	name, err := s.Name(key)
@@ -69,40 +69,62 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 	}
 	var tag backend.Tag
 	if err == nil {
-		ctx = bucket.WithTenant(ctx, key)
-		opts := s.putOptions()
-		if old == "" {
-			opts.SetMatchETagExcept("*")
-		} else {
-			opts.SetMatchETag(string(old))
-		}
-		for attempt := 1; ; attempt++ {
-			tag, err = s.putOnce(ctx, name, data, opts)
-			again := attempt < s.cfg.MaxAttempts && err != nil
-			if again && kindOf(err) == kindClock && attempt == 1 {
-				continue // rejected unprocessed; the clock offset is now known
-			}
-			if !again || !tooSoon(err) {
-				break
-			}
-			s.client.Metrics.Retries.Inc()
-		}
+		tag, err = s.swap(bucket.WithTenant(ctx, key), name, data, old)
 	}
 	if err == nil && tag == "" {
 		err = bucket.ErrNoTag
 	}
 	if err != nil {
-		return "", s.failed("replace", key, conflict(err))
+		return "", s.failed("replace", key, err)
 	}
 	return tag, nil
 }
 
-// tooSoon reports whether the server throttled a change with status 429, which it sends before it processes
-// the request.
-func tooSoon(err error) bool {
-	var answer minio.ErrorResponse
-	return errors.As(err, &answer) && answer.StatusCode == http.StatusTooManyRequests
+func (s *Store) swap(ctx context.Context, name string, data []byte, old backend.Tag) (tag backend.Tag, err error) {
+	mark := uuid.New().String()
+	opts := s.putOptions()
+	opts.UserMetadata = map[string]string{writeMarker: mark}
+	if old == "" {
+		opts.SetMatchETagExcept("*")
+	} else {
+		opts.SetMatchETag(string(old))
+		if s.bareTags.Load() {
+			// minio-go has no option to leave out the quotes, but Header shares its values with opts.
+			opts.Header()["If-Match"][0] = string(old)
+		}
+	}
+	throttled, err := s.client.TryConditional(ctx, func() (err error) {
+		tag, err = s.putOnce(ctx, name, data, opts)
+		return s.renewing(err)
+	})
+	if err = conflict(err); throttled == nil || !errors.Is(err, backend.ErrConflict) {
+		return tag, err
+	}
+	switch own, unknown := s.tagIfMarked(ctx, name, mark); {
+	case own != "":
+		return own, nil
+	case unknown != nil && kindOf(unknown) != bucket.NotFound:
+		return "", unknown
+	}
+	return "", err
 }
+
+// writeMarker is the metadata key whose unique value lets a writer recognize the object that it wrote.
+const writeMarker = "Clew-Upload"
+
+// tagIfMarked returns the tag of an object if it has the mark, and otherwise "".
+func (s *Store) tagIfMarked(ctx context.Context, name, mark string) (tag backend.Tag, err error) {
+	err = s.try(ctx, func() error {
+		o, err := s.statOnce(ctx, name)
+		if err == nil && o.UserMetadata[writeMarker] == mark {
+			tag = tagOf(o.ETag)
+		}
+		return err
+	})
+	return tag, err
+}
+
+func tooSoon(err error) bool { return kindOf(err) == bucket.TooSoon }
 
 // conflict converts the error response to a conditional write into backend.ErrConflict or
 // backend.ErrNoConditions.
@@ -118,7 +140,8 @@ func conflict(err error) error {
 		if answer.Code != minio.NoSuchBucket {
 			return fmt.Errorf("%w: it is gone", backend.ErrConflict)
 		}
-	case http.StatusNotImplemented:
+	}
+	if answer.StatusCode == http.StatusNotImplemented || answer.Code == "NotImplemented" { // some send it with 400
 		return fmt.Errorf("%w: %w", backend.ErrNoConditions, err)
 	}
 	return err

@@ -127,7 +127,7 @@ func TestCloudErrors(t *testing.T) {
 func TestCloudSwapIsSentOnce(t *testing.T) {
 	for _, kind := range []string{"azure", "gcs"} {
 		for name, h := range map[string]http.HandlerFunc{
-			"500": refuse(500, "InternalError"), "503": refuse(503, "ServerBusy"), "408": refuse(408, ""),
+			"500": refuse(500, "InternalError"), "408": refuse(408, ""),
 			"no response": func(_ http.ResponseWriter, r *http.Request) {
 				_, _ = io.Copy(io.Discard, r.Body)
 				panic(http.ErrAbortHandler)
@@ -137,6 +137,19 @@ func TestCloudSwapIsSentOnce(t *testing.T) {
 			if _, err := openMock(t, cfg).Swap(t.Context(), "root", []byte("x"), "1"); err == nil || errors.Is(err, backend.ErrConflict) || requests.Load() != 1 {
 				t.Errorf("%s, %s: %v after %d requests", kind, name, err, requests.Load())
 			}
+		}
+	}
+	for _, kind := range []string{"azure", "gcs"} {
+		var sent atomic.Int64
+		cfg, _ := mock(t, kind, func(w http.ResponseWriter, r *http.Request) {
+			if sent.Add(1) == 1 {
+				refuse(503, "ServerBusy")(w, r)
+			} else {
+				refuse(412, "ConditionNotMet")(w, r)
+			}
+		})
+		if _, err := openMock(t, cfg).Swap(t.Context(), "root", []byte("x"), "1"); err == nil || errors.Is(err, backend.ErrConflict) || sent.Load() != 2 {
+			t.Errorf("%s, a write that may have conflicted with itself: %v after %d requests", kind, err, sent.Load())
 		}
 	}
 	var refused atomic.Int64

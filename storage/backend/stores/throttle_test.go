@@ -64,7 +64,7 @@ func TestStoresHonourRetryAfter(t *testing.T) {
 	var all sync.WaitGroup // they only wait, so -parallel need not limit them
 	defer all.Wait()
 	for _, kind := range []string{"s3", "azure", "gcs"} {
-		for name, do := range operations {
+		for _, do := range operations {
 			for status, asDate := range map[int]bool{http.StatusTooManyRequests: false, http.StatusServiceUnavailable: true} {
 				server := &throttle{status: status, asDate: asDate}
 				cfg, _ := mock(t, kind, func(w http.ResponseWriter, r *http.Request) {
@@ -79,9 +79,6 @@ func TestStoresHonourRetryAfter(t *testing.T) {
 				b := openMock(t, cfg)
 				all.Go(func() {
 					_ = do(t, b)
-					if name == "swap" && status != http.StatusTooManyRequests { // only its caller may repeat it
-						_ = do(t, b)
-					}
 					server.expectPatience(t)
 				})
 			}
