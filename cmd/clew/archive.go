@@ -21,11 +21,7 @@ func (p *process) openArchive(context.Context) (err error) {
 	}
 	manifests := p.manifests
 	if manifests == nil {
-		o := manifest.Options{Logger: p.component("manifest")}
-		if bucket, ok := p.store.(stores.Probed); ok {
-			o.FindMode = bucket.LacksConditions
-		}
-		if manifests, err = manifest.Open(p.store, o); err != nil {
+		if manifests, err = manifest.Open(p.store, manifest.Options{FindMode: p.findMode, Logger: p.component("manifest")}); err != nil {
 			return err
 		}
 	}

@@ -22,6 +22,9 @@ func (p *process) openLimits(context.Context) error {
 		if p.store, err = stores.OpenBucket(&p.c.Storage, p.reg, p.component("store")); err != nil {
 			return err
 		}
+		if bucket, ok := p.store.(stores.Probed); ok {
+			p.findMode = bucket.LacksConditions
+		}
 		p.store = p.watched(p.store)
 		p.atEnd(p.store.Close)
 	}

@@ -62,11 +62,13 @@ type process struct {
 	memory config.MemoryLimit // the limit in effect
 	reg    *registry.Registry
 
-	warnings  *warnings.List
-	certs     *certs.Reloader // for TLS between components; nil without TLS
-	limits    *limits.Source
-	stores    *stores.Stores
-	store     backend.Store     // stores.Store, or just the bucket if the process reads no blocks; may be nil
+	warnings *warnings.List
+	certs    *certs.Reloader // for TLS between components; nil without TLS
+	limits   *limits.Source
+	stores   *stores.Stores
+	store    backend.Store // stores.Store, or just the bucket if the process reads no blocks; may be nil
+	// findMode is manifest.Options.FindMode for a process that has just the bucket.
+	findMode  func(context.Context) (bool, error)
 	clock     *storeclock.Clock // of store; nil without one
 	bucket    *health.Bucket    // nil without a bucket
 	health    *health.Monitor
