@@ -6,19 +6,22 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/querier/offline"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/spanjson"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // No row has the span that counts for differing copies, and the statements must not contain its values. But each of these
-// is in one of the copies, so the statements say where.
+// is in one of the copies, so the statements say where. That takes the keys of attributes, and those within maps.
 
 // place is a row of a block.
 type place struct{ Block, Row int }
@@ -37,9 +40,13 @@ type storedCopy struct {
 // copiesBySpan collects offline.Block.Copies.
 type copiesBySpan map[trace.SpanKey][]storedCopy
 
-func (c copiesBySpan) add(number int, b *offline.Block) error {
+// add adds the copies that start within a time range. All copies of a span have one start.
+func (c copiesBySpan) add(number int, b *offline.Block, within storage.TimeRange) error {
 	for _, row := range slices.Sorted(maps.Keys(b.Copies)) {
 		s := b.Copies[row]
+		if start := lastField(s.Raw, startField).Val; start < within.Start || within.End != 0 && start >= within.End {
+			continue
+		}
 		hash, err := (&trace.Identities{By: trace.SameSpan}).Of(0, s.Resource, 0, s.Scope, s.Raw)
 		if err != nil {
 			return err
@@ -56,7 +63,8 @@ func (c copiesBySpan) merge() (list []mergedSpan, err error) {
 	for _, copies := range c {
 		m, err := mergeCopies(copies)
 		if err != nil {
-			return nil, err
+			start := time.Unix(0, int64(lastField(copies[0].Span, startField).Val))
+			return nil, fmt.Errorf("the span that starts at %s: %w", start.UTC().Format(time.RFC3339Nano), err)
 		}
 		if list, size = append(list, m), size+len(m.Pieces); size > maxMarkBytes {
 			return nil, errTooManyMarks
@@ -186,7 +194,7 @@ type recipe struct {
 	text   string // it precedes the next value
 }
 
-var errValueOfNoCopy = errors.New("a merged span has a value that SQL cannot take from its copies: wait until the compactor has merged them, or use clew export")
+var errValueOfNoCopy = errors.New("SQL cannot take one of its values from its copies: choose another time range, wait until the compactor has merged them, or use clew export")
 
 // take adds a value. One without a path only ends the text.
 func (r *recipe) take(v value) {

@@ -3,7 +3,7 @@
 //
 // SQL cannot tell which spans are duplicates, because that depends on columns that only Clew decodes. So Clew
 // decides which rows count, as it does for a query, and the statements list the others by their row numbers.
-// They therefore contain no trace ID and no attribute value.
+// They therefore contain no trace ID, and of attributes only keys.
 //
 //	marks.go      the rows that are hidden or redacted
 //	merged.go     the spans that are made of several rows
@@ -93,7 +93,7 @@ func Write(ctx context.Context, w io.Writer, r *offline.Reader, o Options) (sum 
 		s.Blocks = append(s.Blocks, scriptBlock{number, b.Entry})
 		s.Groups = addToGroup(s.Groups, o.Location.file(backend.BlockPrefix(r.Tenant, b.ID)+block.DataObject), b.Columns)
 		sum.Blocks, sum.Hidden = sum.Blocks+1, sum.Hidden+b.Rows()-counted
-		return cmp.Or(s.Marks.add(number, b), copies.add(number, b))
+		return cmp.Or(s.Marks.add(number, b), copies.add(number, b, within))
 	})
 	if err == nil {
 		s.Merged, err = copies.merge()

@@ -1,6 +1,7 @@
 package sqlviews
 
 import (
+	"encoding/binary"
 	"errors"
 	"testing"
 
@@ -21,6 +22,22 @@ func TestMarksAreBounded(t *testing.T) {
 	m.bytes = maxMarkBytes
 	if err := m.add(1, b); !errors.Is(err, errTooManyMarks) {
 		t.Errorf("above the limit: %v", err)
+	}
+}
+
+func TestCopiesOutsideTheRangeAreNotMerged(t *testing.T) {
+	b := &offline.Block{Copies: map[int]offline.Span{}}
+	for row, start := range []uint64{999, 1000, 1999, 2000} {
+		const spanIDField = 2
+		ids := offline.AppendField(offline.AppendField(nil, traceIDField, []byte("0123456789abcdef")), spanIDField, []byte("01234567"))
+		b.Copies[row] = offline.Span{Raw: binary.LittleEndian.AppendUint64(append(ids, startField<<3|1), start)}
+	}
+	copies := copiesBySpan{}
+	if err := copies.add(0, b, storage.TimeRange{Start: 1000, End: 2000}); err != nil {
+		t.Fatal(err)
+	}
+	if list, err := copies.merge(); err != nil || len(list) != 2 || list[0].Row != 1 || list[1].Row != 2 {
+		t.Errorf("merged are %v, %v; want rows 1 and 2", list, err)
 	}
 }
 
