@@ -206,6 +206,36 @@ func checkEstimates(l *rulesLab, errs, others int) {
 	}
 }
 
+// finished returns a copy of the result of spanOf that ends later.
+func finished(b []byte) []byte {
+	td, _ := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(b) // spanOf has marshalled it
+	s := td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
+	s.SetEndTimestamp(s.EndTimestamp() + 1e9)
+	b, _ = new(ptrace.ProtoMarshaler).MarshalTraces(td)
+	return b
+}
+
+// TestCutTraceCountsRemovedCopies removes the first block of a trace that never ends. It has both copies of one span, and
+// one of another.
+func TestCutTraceCountsRemovedCopies(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newRulesLab(t, 1, "rules: [{query: '{}', retention: 2d}]", func(c *Config) { c.UpgradeRateBytes = 0 })
+		gone, stays := spanOf(1, 1, "gone", unset), spanOf(1, 2, "stays", unset)
+		l.earlier = true
+		l.push(gone, finished(gone), stays)
+		l.earlier = false
+		l.at(day)
+		l.push(finished(stays))
+		for n := 2; n <= 9; n++ {
+			l.at(time.Duration(n) * day)
+			l.push(spanOf(1, n+1, "step", unset))
+		}
+		l.at(9*day + 12*time.Hour)
+		l.expect(map[int]int{1: 9})
+		l.checkRollups(&rollups.Request{Subject: rollups.Operations, To: 1 << 25, Step: 1, By: rollups.ByAll}, l.all())
+	})
+}
+
 // TestRulesJudgeMergedSpans has copies in two blocks that are not merged, or in one of 0.6.0 that is not rewritten.
 func TestRulesJudgeMergedSpans(t *testing.T) {
 	for _, earlier := range []bool{false, true} {
@@ -216,13 +246,6 @@ rules:
   - {query: '{ name = "job" && status = error }', retention: 10d}
   - {query: '{}', retention: 2d}`, func(c *Config) { c.UpgradeRateBytes = 0 })
 			l.earlier = earlier
-			finished := func(b []byte) []byte {
-				td, _ := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(b) // spanOf has marshalled it
-				s := td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
-				s.SetEndTimestamp(s.EndTimestamp() + 1e9)
-				b, _ = new(ptrace.ProtoMarshaler).MarshalTraces(td)
-				return b
-			}
 			first := [][]byte{spanOf(1, 1, "starting", unset), spanOf(2, 1, "starting", failure), spanOf(1, 2, "step", unset)}
 			last := [][]byte{finished(spanOf(1, 1, "job", unset)), finished(spanOf(2, 1, "job", unset))}
 			if earlier {

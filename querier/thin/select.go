@@ -258,11 +258,8 @@ func (s *selector) countRemoved(ctx context.Context, out *retention.Selection) e
 	if err != nil {
 		return err
 	}
-	return s.set.EachMerged(ctx, func(ctx context.Context, list []view.Merged) error {
-		return s.countMerged(ctx, slices.DeleteFunc(list, func(m view.Merged) bool {
-			return slices.ContainsFunc(m.Parts, func(p *snapshot.Part) bool { return !removedFrom[p.Source][m.ID] })
-		}), out.Removed)
-	})
+	isRemoved := func(source int32, id trace.ID) bool { return removedFrom[source][id] }
+	return s.set.EachMergedOnlyIn(ctx, isRemoved, func(ctx context.Context, list []view.Merged) error { return s.countMerged(ctx, list, out.Removed) })
 }
 
 func (s *selector) countMerged(ctx context.Context, list []view.Merged, to *rollups.Builder) error {

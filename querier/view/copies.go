@@ -124,12 +124,17 @@ const copiedTraceBytes = 160
 // EachMerged calls yield with the spans that count for the differing copies which a pass over Spans has hidden. It
 // passes a few traces at a time, all of one weight. The spans are not redacted for the user: see BatchesOf.
 func (s *Set) EachMerged(ctx context.Context, yield func(context.Context, []Merged) error) error {
+	return s.EachMergedOnlyIn(ctx, nil, yield)
+}
+
+// EachMergedOnlyIn is EachMerged for the spans whose copies all lie in fragments for which in is true. It may be nil.
+func (s *Set) EachMergedOnlyIn(ctx context.Context, in func(source int32, id trace.ID) bool, yield func(context.Context, []Merged) error) error {
 	if s.unit != Spans || len(s.duplicates.Differing()) == 0 {
 		return nil
 	}
 	ctx, done := memory.Step(ctx)
 	defer done()
-	list, err := s.copiedTraces(ctx)
+	list, err := s.copiedTraces(ctx, in)
 	for len(list) > 0 && err == nil {
 		if s.NearlyOver(ctx) {
 			s.NameMissing(storage.Failure("spans that were sent more than once", storage.ErrAskAgain))
@@ -153,22 +158,45 @@ func (s *Set) EachMerged(ctx context.Context, yield func(context.Context, []Merg
 	return err
 }
 
-// copiedTraces returns this shard's traces with differing copies, by weight and ID, and charges them to ctx.
-func (s *Set) copiedTraces(ctx context.Context) ([]*copiedTrace, error) {
-	byID, keys := map[trace.ID]*copiedTrace{}, 0
+// differingCopies yields this shard's differing copies, each with the part that has it.
+func (s *Set) differingCopies(yield func(*snapshot.Part, duplicates.Differing) bool) {
 	for source, list := range s.duplicates.Differing() {
 		for _, found := range list {
-			part := found.PartIn(source)
 			for _, d := range found.Differing() {
 				if !s.Shard.Has(&d.Trace) || s.leftOutOf(source).traces[d.Trace] || found.IsOutdated() && s.isDuplicate(source, d.Later) {
 					continue
 				}
-				t := cmp.Or(byID[d.Trace], &copiedTrace{id: d.Trace})
-				byID[d.Trace], t.keys, keys = t, append(t.keys, d.Key), keys+1
-				if !slices.Contains(t.parts, part) {
-					t.parts, t.weight = append(t.parts, part), max(t.weight, s.View(source).Weight())
+				if !yield(found.PartIn(source), d) {
+					return
 				}
 			}
+		}
+	}
+}
+
+// copiedTraces returns the traces of EachMergedOnlyIn, by weight and ID, and charges them to ctx.
+func (s *Set) copiedTraces(ctx context.Context, in func(int32, trace.ID) bool) ([]*copiedTrace, error) {
+	type span struct {
+		id  trace.ID
+		key trace.SpanKey
+	}
+	elsewhere := map[span]bool{}
+	if in != nil {
+		for part, d := range s.differingCopies {
+			if !in(part.Source, d.Trace) {
+				elsewhere[span{d.Trace, d.Key}] = true
+			}
+		}
+	}
+	byID, keys := map[trace.ID]*copiedTrace{}, 0
+	for part, d := range s.differingCopies {
+		if elsewhere[span{d.Trace, d.Key}] {
+			continue
+		}
+		t := cmp.Or(byID[d.Trace], &copiedTrace{id: d.Trace})
+		byID[d.Trace], t.keys, keys = t, append(t.keys, d.Key), keys+1
+		if !slices.Contains(t.parts, part) {
+			t.parts, t.weight = append(t.parts, part), max(t.weight, s.View(part.Source).Weight())
 		}
 	}
 	list := slices.SortedFunc(maps.Values(byID), func(a, b *copiedTrace) int {
@@ -182,6 +210,9 @@ func (s *Set) merge(ctx context.Context, list []*copiedTrace) (out []Merged, err
 	version := cache.DigestOf(s.Version())
 	keyOf := func(t *copiedTrace) cache.Key {
 		inputs := cache.DigestOf(t.id)
+		for _, key := range t.keys {
+			inputs.Add(cache.DigestOf(key))
+		}
 		for _, p := range t.parts {
 			rows, _ := s.ViewOf(p).Digest() // it changes when the trace is deleted
 			inputs.Add(rows)
