@@ -94,6 +94,21 @@ func withCopiesInEveryPlace(t *testing.T, pushes [3][]*oSpan, check func(*testin
 			}
 		}
 		t.Run(place, func(t *testing.T) { check(t, newQuerier(live, blocks)) })
+		if len(live) > 0 {
+			t.Run(place+" over gRPC", func(t *testing.T) { check(t, newQuerier(overGRPC(t, live, nil), blocks)) })
+		}
+	}
+}
+
+// TestOperationsOfOverlappingIngesters has no copies, so the lists count that were read while the sources were opened.
+func TestOperationsOfOverlappingIngesters(t *testing.T) {
+	var live sets
+	for n, name := range []string{"export", "import"} {
+		live = append(live, setOf(t, encode(t, []*oSpan{{trace: [16]byte{15: byte(n + 1)}, id: [8]byte{1}, service: "jobs", name: name, kind: 1, start: base}})))
+	}
+	ops, c, err := newQuerier(overGRPC(t, live, nil), newMemoryBlocks(nil)).Operations(t.Context(), tenant.Single, "jobs")
+	if err != nil || !c.Complete() || fmt.Sprint(ops) != "[{export 1} {import 1}]" {
+		t.Errorf("the list of operations is %v, without %v: %v", ops, c.Failed, err)
 	}
 }
 

@@ -37,7 +37,7 @@ type Finder struct {
 	hourly     map[ulid.ULID]*duplicates.Table // for a very large tenant, that of the hour of each block in scope
 
 	scope     []int32
-	parts     []*snapshot.Part // of scope; nil until they are needed
+	parts     *partsByStart // of scope; nil until they are needed
 	compared  map[*snapshot.Part]bool
 	found     map[int32][]Found // by the source that has the duplicates
 	differing map[int32][]Found // by each of the two sources
@@ -82,12 +82,14 @@ func (f *Finder) Differing() map[int32][]Found { return f.differing }
 
 // Find compares some sources with all others in the scope. It finds both the duplicates that they
 // have and the duplicates that others have of their spans.
-func (f *Finder) Find(ctx context.Context, sources []int32) (err error) {
+func (f *Finder) Find(ctx context.Context, sources []int32) error {
 	if f.parts == nil {
 		f.ReadIndex(ctx)
-		if f.parts, err = f.s.Parts(ctx, f.scope); err != nil {
+		parts, err := f.s.Parts(ctx, f.scope)
+		if err != nil {
 			return err
 		}
+		f.parts = newPartsByStart(parts)
 	}
 	var todo []*snapshot.Part
 	var unknown [][]*snapshot.Part
@@ -133,7 +135,7 @@ func (f *Finder) addKnown(p *snapshot.Part) (unknown []*snapshot.Part) {
 		return nil
 	}
 	f.compared[p] = true
-	for _, o := range f.parts {
+	for _, o := range f.parts.near(p.Starts) {
 		if !f.mayShare(p, o) || f.compared[o] {
 			continue
 		}

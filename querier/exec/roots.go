@@ -26,6 +26,7 @@ var cachedRootsHold = cache.Kind[bool]{Name: "roots_hold", Size: func(bool) int6
 // rootsHold reports whether every root in a time range is still a root after split traces are
 // joined. sources are those of the range. See metrics.Aggregator.TrustingRoots.
 func rootsHold(ctx context.Context, s *view.Set, sources []int32, within storage.TimeRange) (bool, error) {
+	s.WillScan(sources)
 	if found, err := s.AnyOutdated(ctx, sources); found || err != nil {
 		return false, err
 	}

@@ -75,6 +75,7 @@ type enumerator struct {
 // Enumerate runs one round. program is the compiled query. Both are nil if e has IDs.
 func Enumerate(ctx context.Context, set *view.Set, e *Enumeration, query *traceql.Query, program *engine.Program) (*Round, error) {
 	began, n, out := time.Now(), &enumerator{Enumeration: e, set: set}, new(Round)
+	set.RequireChecks() // outdated rows can both hide a match and cause a wrong one
 	sources, err := set.WithSpansIn(ctx, e.Within, snapshot.Encloses)
 	if err != nil {
 		return nil, err
@@ -162,7 +163,7 @@ func (n *enumerator) search(ctx context.Context, sources, group []int32) (err er
 			return err
 		}
 	}
-	if len(sources)+len(candidates) == 0 {
+	if sources = n.set.Working(sources); len(sources)+len(candidates) == 0 {
 		return nil
 	}
 	if n.columns == nil {

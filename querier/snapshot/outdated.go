@@ -20,8 +20,8 @@ import (
 // it finds. The rows are then treated as differing copies, and their traces as split ones.
 
 const (
-	// readLimitPerChecked is how many bytes of its read limit a query needs to check one span, which reads about 12.
-	// By default that allows 32 million spans.
+	// readLimitPerChecked is how many bytes of its read limit a query needs to check one span of a block that it
+	// does not scan. The check reads about 12. By default that allows 32 million spans.
 	readLimitPerChecked = 512
 	// maxOutdatedRows limits those of one source. Each query assembles their traces from OTLP.
 	maxOutdatedRows = 1 << 18
@@ -47,8 +47,12 @@ var cachedOutdated = cache.Kind[outdatedRows]{Name: "outdated_rows", Size: func(
 type outdated struct {
 	bySource map[int32]*duplicates.Copies // has every source that FindOutdated has considered
 	traces   map[uint64]bool              // by traceindex.Hash
-	checked  int64                        // spans that the query has read for this
-	unknown  bool                         // some are taken as they are stored
+	scanned  map[int32]bool               // see WillScan
+	checked  int64                        // spans of other sources that the query has read for this
+	required bool                         // see RequireChecks
+
+	unchecked     map[int32]bool // sources whose rows are taken as they are stored
+	uncheckedUses int            // how often FindOutdated was asked for one of them
 }
 
 // MayBeOutdated reports whether a source is a block that may have outdated rows.
@@ -68,50 +72,92 @@ func (s *Snapshot) IsOutdated(id *trace.ID) bool {
 	return len(s.outdated.traces) > 0 && s.HasOutdated(traceindex.Hash(id))
 }
 
-// MaxChecked is about how many spans a query may check for outdated rows.
+// MaxChecked is about how many spans a query may check for outdated rows, in blocks that it does not scan.
 func (s *Snapshot) MaxChecked() int64 {
 	limit, _ := s.readLimit()
 	return int64(limit) / readLimitPerChecked
 }
 
+// WillScan announces that the query scans some sources. That costs more than their check, so MaxChecked does not apply.
+func (s *Snapshot) WillScan(sources []int32) {
+	o := &s.outdated
+	for _, i := range sources {
+		if !s.MayBeOutdated(i) {
+			continue
+		}
+		if o.scanned == nil {
+			o.scanned = map[int32]bool{}
+		}
+		o.scanned[i] = true
+	}
+}
+
+// RequireChecks makes a source fail if FindOutdated cannot check it. Otherwise its rows are taken as they are stored.
+func (s *Snapshot) RequireChecks() { s.outdated.required = true }
+
 // FindOutdated finds the outdated rows of some sources. If that would cost too much, the answer says so.
 func (s *Snapshot) FindOutdated(ctx context.Context, sources []int32) error {
 	o := &s.outdated
-	var toCheck []int32
+	var round []int32
 	for _, i := range sources {
+		if o.unchecked[i] {
+			o.uncheckedUses++
+		}
 		if _, considered := o.bySource[i]; considered || !s.MayBeOutdated(i) || s.Sources[i].Failed {
 			continue
 		}
 		if o.bySource == nil {
-			o.bySource, o.traces = map[int32]*duplicates.Copies{}, map[uint64]bool{}
+			o.bySource, o.traces, o.unchecked = map[int32]*duplicates.Copies{}, map[uint64]bool{}, map[int32]bool{}
 		}
 		o.bySource[i] = nil
+		bytesLeft, _ := s.MayRead()
 		switch found, ok := cachedOutdated.Get(s.Cache, s.outdatedKey(i)); {
 		case ok:
 			s.addOutdated(ctx, i, found)
-		case o.checked > s.MaxChecked() || s.NearlyOver(ctx):
-			o.unknown = true
-			s.NameMissing(storage.Failure(earlierBlocks, storage.ErrAskAgain))
+		case s.NearlyOver(ctx) || bytesLeft <= 0 || !o.scanned[i] && o.checked > s.MaxChecked():
+			s.leaveUnchecked(i, storage.Failure(earlierBlocks, storage.ErrAskAgain))
+		case o.scanned[i]:
+			round = append(round, i)
 		default:
-			toCheck, o.checked = append(toCheck, i), o.checked+int64(s.Sources[i].Bounds.Spans)
+			round, o.checked = append(round, i), o.checked+int64(s.Sources[i].Bounds.Spans)
+		}
+		if len(round) == s.Concurrency {
+			if err := s.checkRound(ctx, round); err != nil {
+				return err
+			}
+			round = nil
 		}
 	}
-	if len(toCheck) == 0 {
-		return nil
-	}
-	found := make([]outdatedRows, len(toCheck))
-	err := s.Read(ctx, toCheck, func(ctx context.Context, k int, src storage.Source) error {
+	return s.checkRound(ctx, round)
+}
+
+// checkRound checks some sources at the same time, and caches the results.
+func (s *Snapshot) checkRound(ctx context.Context, sources []int32) error {
+	found := make([]outdatedRows, len(sources))
+	err := s.Read(ctx, sources, func(ctx context.Context, k int, src storage.Source) error {
 		return s.Step(ctx, OutdatedStep, src.Name(), func(ctx context.Context, _ *traceql.PlanStep) (err error) {
 			if found[k], err = s.checkOutdated(ctx, src.(storage.Scanner)); err == nil {
-				cachedOutdated.Put(s.Cache, s.outdatedKey(toCheck[k]), found[k])
+				cachedOutdated.Put(s.Cache, s.outdatedKey(sources[k]), found[k])
 			}
 			return err
 		})
 	})
-	for k, i := range toCheck {
+	for k, i := range sources {
 		s.addOutdated(ctx, i, found[k])
 	}
 	return err
+}
+
+func (s *Snapshot) leaveUnchecked(i int32, why storage.FailedSource) {
+	o := &s.outdated
+	if o.required {
+		why.Name = s.Sources[i].Name()
+		s.fail(i, why)
+		return
+	}
+	o.unchecked[i] = true
+	o.uncheckedUses++
+	s.NameMissing(why)
 }
 
 // AnyOutdated is FindOutdated, and reports whether it has found rows.
@@ -128,9 +174,8 @@ func (s *Snapshot) outdatedKey(i int32) cache.Key {
 func (s *Snapshot) addOutdated(ctx context.Context, i int32, found outdatedRows) {
 	o, rows := &s.outdated, found.Differing()
 	if found.tooMany || !memory.Of(ctx).Query().Try(outdatedRowBytes*int64(len(rows))) {
-		o.unknown = true
-		s.NameMissing(storage.FailedSource{Name: earlierBlocks, Kind: storage.FailureOther,
-			Reason: fmt.Sprintf("a block has more than %d, or than fit into memory: its spans count as they are stored until the compactor has rewritten it", maxOutdatedRows)})
+		s.leaveUnchecked(i, storage.FailedSource{Name: earlierBlocks, Kind: storage.FailureOther,
+			Reason: fmt.Sprintf("a block has more than %d copies of spans and parents in links, or more than fit into memory: wait until the compactor has rewritten it", maxOutdatedRows)})
 		return
 	}
 	o.bySource[i] = found.Copies

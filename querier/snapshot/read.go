@@ -165,8 +165,10 @@ func (s *Snapshot) Failures() int { return s.failures }
 // Watch returns a function that reports whether everything since this call was read completely.
 // Only such results may be cached.
 func (s *Snapshot) Watch() (complete func() bool) {
-	failures, tooLarge := s.failures, s.tooLarge
-	return func() bool { return failures == s.failures && tooLarge == s.tooLarge && !s.outdated.unknown }
+	failures, tooLarge, unchecked := s.failures, s.tooLarge, s.outdated.uncheckedUses
+	return func() bool {
+		return failures == s.failures && tooLarge == s.tooLarge && unchecked == s.outdated.uncheckedUses
+	}
 }
 
 // NearlyOver reports whether the query has used most of its time. It should then start no new

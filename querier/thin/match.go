@@ -106,6 +106,7 @@ func (m *matcher) match(ctx context.Context, e *manifest.Entry) (*matched, error
 		if s.Sources[i].Entry != e {
 			continue
 		}
+		s.WillScan([]int32{i})
 		if err := s.FindOutdated(ctx, []int32{i}); err != nil {
 			return nil, err
 		}

@@ -68,8 +68,9 @@ type Set struct {
 	sampled    map[int32]blockSample // nil unless Sample has left out batches
 
 	unit       Unit
-	pass       []int32 // its sources
-	compared   []int32 // those among which it looks for copies
+	pass       []int32             // its sources
+	compared   []int32             // those among which it looks for copies
+	comparedIn map[blockID][]int32 // the same by block, for Values
 	duplicates *dedup.Finder
 	prepared   map[int32]prepared
 	repeated   repeatedTraces
@@ -110,7 +111,9 @@ func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer fu
 func (s *Set) Begin(unit Unit, sources []int32) {
 	s.unit, s.pass, s.compared = unit, sources, sources
 	if unit == Values {
-		s.compared = s.comparedForLists(sources)
+		s.compareForLists(sources)
+	} else {
+		s.WillScan(sources)
 	}
 	s.duplicates = dedup.NewFinder(s.Snapshot, s.compared, &s.redactions)
 	s.prepared, s.repeated, s.reliedOn = map[int32]prepared{}, repeatedTraces{}, map[int32]bool{}
