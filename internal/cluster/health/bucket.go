@@ -19,7 +19,7 @@ const (
 )
 
 // Bucket is a store that learns from its requests whether this process reaches it. A request can fail for reasons of its
-// own, so a failure only causes a probe, which decides.
+// own, so a failure only causes probes. The bucket is down if they fail, and no other request is answered meanwhile.
 type Bucket struct {
 	backend.Store
 	opened   time.Time
@@ -34,12 +34,14 @@ func Watch(s backend.Store) *Bucket { return &Bucket{Store: s, opened: time.Now(
 // run probes the bucket until ctx ends. doubted reports whether there are signs of a fault other than failed requests.
 func (b *Bucket) run(ctx context.Context, doubted func() bool) {
 	for wait.Sleep(ctx, time.Second) {
-		silence := time.Since(b.opened) - time.Duration(b.answered.Load())
+		answered := b.answered.Load()
+		silence := time.Since(b.opened) - time.Duration(answered)
 		if !b.failed.Swap(false) && !b.down.Load() && silence < quiet && (silence < quietInDoubt || !doubted()) {
 			continue
 		}
-		// A pause of this process can fail one probe.
-		b.down.Store(!b.probe(ctx) && !b.probe(ctx))
+		// A pause of this process can fail one probe. Both can wait behind the requests of a busy process, whose answers
+		// count as well.
+		b.down.Store(!b.probe(ctx) && !b.probe(ctx) && b.answered.Load() == answered)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/cluster/ring"
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
@@ -178,6 +179,35 @@ func TestFailedRequestIsFollowedUp(t *testing.T) {
 			l.Fatal("the request succeeds")
 		}
 		l.wantOwners(22*time.Second, ring.Frontend, "f2")
+	})
+}
+
+// Its probes fail, as they do if they wait for a connection.
+func TestBusyProcessKeepsTheBucket(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		b := Watch(&backendtest.Memory{Around: func(_, key string, do func() error) error {
+			if key != backend.ClaimKey {
+				return do()
+			}
+			time.Sleep(probeTimeout)
+			return context.DeadlineExceeded
+		}})
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { b.run(ctx, func() bool { return true }) })
+		defer running.Wait()
+		defer stop()
+		for range 20 {
+			time.Sleep(3500 * time.Millisecond)
+			_, _, _ = b.Read(ctx, "absent", "")
+			if b.down.Load() {
+				t.Fatal("the bucket counts as down, although it answers")
+			}
+		}
+		time.Sleep(30 * time.Second)
+		if !b.down.Load() {
+			t.Error("the bucket counts as up, although it answers nothing")
+		}
 	})
 }
 
