@@ -287,6 +287,23 @@ func TestNobodyReturnsDuringAnOutage(t *testing.T) {
 	})
 }
 
+// Readiness would otherwise take out the only frontend that can answer.
+func TestLastMemberOfARoleHasNotLeftIt(t *testing.T) {
+	inLab(t, split, func(l *lab) {
+		hasLeft := func(m *Monitor) bool { return m.Status().HasLeft(ring.Frontend) }
+		l.set(l.noBucket, true, "f1")
+		time.Sleep(2 * time.Minute)
+		if got := l.those(hasLeft); got != "f1" {
+			l.Errorf("%q have left, want f1", got)
+		}
+		l.set(l.apart, true, "f2")
+		l.wantOwners(5*time.Second, ring.Frontend, "f1")
+		if got := l.those(hasLeft); got != "" {
+			l.Errorf("%s has left, although no other frontend is there", got)
+		}
+	})
+}
+
 func TestRecoveringMemberStandsIn(t *testing.T) {
 	inLab(t, split, func(l *lab) {
 		l.set(l.noCalls, true, "f1")

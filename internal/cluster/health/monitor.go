@@ -44,13 +44,15 @@ type Status struct {
 	ring.Health
 	// InMinority is set if the process does not reach a majority of the ring.
 	InMinority bool
+	// replaced has those of Withdrawn whose work others do. The last members of a role get its work all the same.
+	replaced ring.Roles
 }
 
 // IsCutOff reports whether the process reaches neither the bucket nor a majority of the ring.
 func (s Status) IsCutOff() bool { return s.InMinority && s.Faults&ring.NoBucket != 0 }
 
-// HasLeft reports whether the process has withdrawn from one of some roles, and is still hindered in it.
-func (s Status) HasLeft(r ring.Roles) bool { return s.Faults&(s.Withdrawn&r).Hindrances() != 0 }
+// HasLeft reports whether others do the work of one of some roles for the process, which is still hindered in it.
+func (s Status) HasLeft(r ring.Roles) bool { return s.Faults&(s.replaced&r).Hindrances() != 0 }
 
 // Monitor follows the health of a process. Its methods other than Run are safe for concurrent use.
 type Monitor struct {
@@ -127,15 +129,20 @@ func (m *Monitor) check() Status {
 		if is {
 			s.Withdrawn |= role
 		}
+		if is && !slices.ContainsFunc(v.Able(role), m.isSelf) {
+			s.replaced |= role
+		}
 		m.report(role, s.Faults, was, is)
 	}
 	return s
 }
 
+func (m *Monitor) isSelf(i *ring.Instance) bool { return i.Name == m.o.Name }
+
 // withdraws advances the strain of a role by one second, and reports whether the member has withdrawn from it now. own
 // has the faults that hinder the role.
 func (m *Monitor) withdraws(v *ring.View, role ring.Roles, own ring.Faults, hasWithdrawn bool) bool {
-	others := slices.DeleteFunc(v.With(role), func(i *ring.Instance) bool { return i.Name == m.o.Name })
+	others := slices.DeleteFunc(v.With(role), m.isSelf)
 	unshared := own &^ m.sharedFaults(v, own)
 	doesBetter := func(i *ring.Instance) bool {
 		theirs := i.Faults & role.Hindrances()
@@ -176,6 +183,6 @@ func (m *Monitor) Outage() (down, speaks bool) {
 		return down, down
 	}
 	stuck := slices.DeleteFunc(m.o.View().Able(ring.Frontend), func(i *ring.Instance) bool { return i.Faults&ring.NoBucket == 0 })
-	at := slices.IndexFunc(stuck, func(i *ring.Instance) bool { return i.Name == m.o.Name })
+	at := slices.IndexFunc(stuck, m.isSelf)
 	return at >= 0, at == 0 && !s.InMinority
 }
