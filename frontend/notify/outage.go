@@ -17,6 +17,9 @@ import (
 const (
 	// An outage is told once it has lasted for outageDelay, and is over once the store has worked for outageCalm.
 	outageDelay, outageCalm = 2 * time.Minute, time.Minute
+	// speakerDelay is how long a process must have been the one to tell of an outage. Frontends notice its end one
+	// after another, so that each may be that one for a moment.
+	speakerDelay = 30 * time.Second
 	// stallGrace is how long detection may take to resume after an outage. Until then its stall is no news.
 	stallGrace = 5 * time.Minute
 )
@@ -26,13 +29,16 @@ const (
 func (n *Notifier) WatchStore(ctx context.Context, outage func() (down, speaks bool)) {
 	var senders sync.WaitGroup
 	defer senders.Wait()
-	var began, lastDown time.Time
+	var began, lastDown, lastSilent time.Time
 	var over chan struct{} // nil unless this process is telling of an outage
 	giveUp := func() {}
 	defer func() { giveUp() }()
 	for range wait.Every(ctx, time.Second) {
 		now := time.Now()
 		down, speaks := outage()
+		if !speaks {
+			lastSilent = now
+		}
 		switch {
 		case down:
 			lastDown = now
@@ -49,7 +55,7 @@ func (n *Notifier) WatchStore(ctx context.Context, outage func() (down, speaks b
 			continue
 		}
 		n.lastOutage.Store(&now)
-		if over != nil || !speaks {
+		if over != nil || now.Sub(lastSilent) < speakerDelay {
 			continue
 		}
 		giveUp() // a late resolution of the last outage would end this one

@@ -50,6 +50,27 @@ func TestReceiversAreToldOfAnOutage(t *testing.T) {
 	})
 }
 
+func TestAnotherFrontendTellsOnlyOfAnOutageThatGoesOn(t *testing.T) {
+	inLab(t, func(l *lab) {
+		var speaks atomic.Bool
+		f := l.start()
+		f.ended.Go(func() { f.WatchStore(l.Context(), func() (_, _ bool) { return l.storeDown.Load(), speaks.Load() }) })
+		takeOver := func() {
+			speaks.Store(false)
+			l.storeDown.Store(true)
+			l.want(10 * time.Minute)
+			speaks.Store(true)
+		}
+		takeOver() // the first frontend has the store back a little earlier
+		l.want(5 * time.Second)
+		l.storeDown.Store(false)
+		l.want(5 * time.Minute)
+
+		takeOver() // it has died
+		l.wantOfBoth(time.Minute, "firing ClewFinding")
+	})
+}
+
 func TestNoticeOfAnOutageIsRetried(t *testing.T) {
 	inLab(t, func(l *lab) {
 		var works atomic.Bool
