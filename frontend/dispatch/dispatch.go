@@ -21,7 +21,7 @@
 //
 //   - A querier does not respond: the shard is retried on another querier, at most twice.
 //   - A querier's result lacks a source: the shard is retried likewise, unless the ring knows that the others have
-//     faults too. The result that lacks least counts.
+//     faults too, or they have just lacked the same. The result that lacks least counts.
 //   - A querier has withdrawn in the ring: it gets only the retries for which no other querier is left.
 //   - A querier is slow: the frontend sends a hedged request after 2 s. At most one shard in twenty is hedged, so that
 //     hedging cannot double an overload.
@@ -87,6 +87,7 @@ type Dispatcher struct {
 	queue   *fairqueue.Queue
 	turns   *memory.Turns // for whole-trace lookups
 	metrics *metrics
+	common  commonLacks
 
 	mu           sync.Mutex
 	running      map[string]int // jobs by worker

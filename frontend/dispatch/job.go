@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/internal/cluster/querygrpc"
 	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -25,7 +26,7 @@ func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, d
 	d.metrics.queueSeconds.Observe(time.Since(began).Seconds())
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	a := &attempts[A]{dispatcher: d, route: to, do: do, results: make(chan result[A], maxAttempts)}
+	a := &attempts[A]{dispatcher: d, tenant: id, route: to, do: do, results: make(chan result[A], maxAttempts)}
 	if !a.start(ctx) {
 		return out, errNoQueriers
 	}
@@ -35,6 +36,7 @@ func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, d
 // attempts tracks the requests to queriers for one shard.
 type attempts[A any] struct {
 	dispatcher *Dispatcher
+	tenant     tenant.ID
 	route      route
 	do         func(ctx context.Context, q call.Runner, first bool) (A, error)
 	tried      []string // by name
@@ -45,7 +47,7 @@ type attempts[A any] struct {
 type result[A any] struct {
 	answer A
 	err    error
-	lacks  int // see lacksOf
+	lacks  []storage.FailedSource // see lacksOf
 }
 
 // start sends the job to another querier that is not one of except, unless none is left or maxAttempts is reached.
@@ -85,6 +87,7 @@ func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 	}
 	var behind, settle <-chan struct{}
 	var best *result[A] // of those that lack something
+	isCommon := false   // another querier has done no better
 	for {
 		select {
 		case <-slow:
@@ -108,15 +111,17 @@ func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 				reason = "unavailable"
 			case r.err != nil && best != nil && !changesPlan(r.err): // such as a limit that only the whole answer exceeds
 				return best.answer, nil
-			case r.err != nil || r.lacks == 0:
+			case r.err != nil || len(r.lacks) == 0 || best == nil && d.common.hasAll(a.tenant, r.lacks):
 				return r.answer, r.err
 			case best == nil:
 				// The query must have time left to use what there is.
 				patience, cancel := memory.WithHalfTheTime(ctx)
 				defer cancel()
 				best, settle = &r, patience.Done()
-			case r.lacks < best.lacks:
-				best = &r
+			case len(r.lacks) < len(best.lacks):
+				best, isCommon = &r, false
+			default:
+				isCommon = true
 			}
 			var faulty []string
 			if best != nil {
@@ -127,6 +132,9 @@ func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 				d.metrics.retries.WithLabelValues(reason).Inc()
 			case a.running > 0:
 			case best != nil:
+				if isCommon {
+					d.common.add(a.tenant, best.lacks)
+				}
 				return best.answer, nil
 			default:
 				return out, &unansweredError{r.err}

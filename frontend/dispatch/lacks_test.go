@@ -85,3 +85,26 @@ func TestIncompleteAnswerDoesNotWin(t *testing.T) {
 		})
 	}
 }
+
+func TestLackOfAllQueriersIsSeldomRetried(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Int64
+		damaged := []storage.FailedSource{storage.Failure("block", errors.New("checksum mismatch"))}
+		var workers []dispatch.Worker
+		for _, name := range []string{"a", "b", "c"} {
+			workers = append(workers, dispatch.Worker{Name: name, Querier: lacking{name: name, failed: damaged, asked: &asked}})
+		}
+		d := dispatch.New(config(), func() []dispatch.Worker { return workers }, dispatch.Options{Logger: slog.New(slog.DiscardHandler)})
+		for n, step := range []struct {
+			after    time.Duration
+			tenant   tenant.ID
+			requests int64
+		}{{0, "shop", 3}, {time.Second, "shop", 1}, {0, "bank", 3}, {20 * time.Second, "shop", 1}, {20 * time.Second, "shop", 3}} {
+			time.Sleep(step.after)
+			_, c, err := d.Services(t.Context(), step.tenant)
+			if requests := asked.Swap(0); err != nil || len(c.Failed) != 1 || requests != step.requests {
+				t.Errorf("query %d takes %d requests, want %d; it lacks %v, and its error is %v", n, requests, step.requests, c.Failed, err)
+			}
+		}
+	})
+}
