@@ -186,6 +186,15 @@ var (
 		{"api", "ConnectionError|the mail server is down", "send_receipt"},
 		{"api", "HTTP 503|", ""},
 	}
+	ofResolvers = []provoked{
+		{"shop", "report store is closed", ""},
+		{"shop", "review index is corrupt", ""},
+		{"shop", "no price list", ""},
+		ofPayments,
+	}
+	ofPayments  = provoked{"payments", "HTTP 503|", ""}
+	ofMails     = []provoked{{"worker", "the provider answered 503", ""}}
+	ofSignups   = []provoked{{"shop", "duplicate key", ""}}
 	meshTimeout = provoked{"productpage", "HTTP 504|timed out (UT)", ""}
 	ofMesh      = []provoked{
 		{"productpage", "HTTP 503|circuit breaker", ""},
@@ -247,11 +256,33 @@ var provokedIn = map[string][]provoked{
 	"hapi-aiohttp":                    {{"hapi", "Error|boom", "hapi.js"}, {"aio", "ValueError|boom", "boom"}},
 	"nestjs-pg":                       {{"orders", "TypeError|reading 'name'", "OrdersController.invoice"}, {"orders", "Payments are paused", "OrdersController.pay"}},
 	"tornado-falcon":                  {{"chat", "KeyError|'room'", "get"}, {"profiles", "HTTP 503|", ""}},
+
+	"apollo-traefik":       ofResolvers,
+	"strawberry":           ofResolvers,
+	"gqlgen":               ofResolvers,
+	"spring-graphql":       ofResolvers,
+	"spring-graphql-agent": {{"shop", "INTERNAL_ERROR", ""}, ofPayments}, // Spring hides the exception from the agent
+
+	"bullmq":           ofMails,
+	"bullmq-5":         {{"worker", "", ""}}, // it records no exception
+	"bullmq-appsignal": ofMails,
+	"river":            ofMails,
+	"river-links":      ofMails,
+	"rq":               ofMails,
+
+	"gorm-otelsql":       ofSignups,
+	"knex-pg":            ofSignups,
+	"prisma-pg":          ofSignups,
+	"sqlalchemy-psycopg": ofSignups,
+	"typeorm-pg":         ofSignups,
 }
 
 // refusedIn has the exceptions by which the inner spans of some programs refuse a request, and the codes of calls that were
 // refused, although their callers mark them as errors.
 var refusedIn = map[string][]string{
+	"apollo-traefik":                {"card declined", "quantity must be positive"},
+	"strawberry":                    {"card declined", "quantity must be positive"},
+	"spring-graphql-agent":          {"card declined", "quantity must be positive"},
 	"spring-boot4-otel-conventions": {"HTTP 404|"},
 	"agent-hibernate-kafka":         {"HTTP 404|"},
 	"agent-webflux-grpc":            {"gRPC NOT_FOUND|"},

@@ -426,7 +426,16 @@ func TestBlockFailsInOneShard(t *testing.T) {
 		if e == nil || e.OutOfWindow.Traces > 0 { // its parts fail one by one
 			continue
 		}
-		both := bothOver(workerOf(t, round%2, querier.New(shardedConfig(), f.live, withoutBlock{f.blocks, e.ID}, querier.Options{}), nil), workerOf(t, 1-round%2, f.querierWithout(), nil))
+		workers := []dispatch.Worker{
+			workerOf(t, round%2, querier.New(shardedConfig(), f.live, withoutBlock{f.blocks, e.ID}, querier.Options{}), nil),
+			workerOf(t, 1-round%2, f.querierWithout(), nil),
+		}
+		// A shard that lacks the block would otherwise go to the other querier.
+		allFaulty := func() (withdrawn, faulty []string) { return nil, []string{workers[0].Name, workers[1].Name} }
+		both := []*shardedQueriers{
+			shardedWith(1, dispatch.Options{MaxLiveWork: -1, Unfit: allFaulty}, workers),
+			shardedWith(1, dispatch.Options{MaxLiveWork: math.MaxInt64, RowGroupRows: 1, Unfit: allFaulty}, workers),
+		}
 		for n := range 4 {
 			req := allMinutes([]rollups.Subject{rollups.Edges, rollups.Operations}[n%2])
 			got, err := both[n/2].Rollups(t.Context(), tenant.Single, req)

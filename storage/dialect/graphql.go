@@ -141,11 +141,6 @@ var graphQLErrors = []Dialect{
 		Means: []Meaning{blames(Deliberate)},
 	},
 	{
-		Library: "Envelop has the errors of a result as JSON: no code", Shown: envelop,
-		When:  []Test{has("graphql.execute.operationType")},
-		Means: []Meaning{blames(Unclear)},
-	},
-	{
 		Library: "Hive Gateway lists the codes of the errors: one of the server", Shown: hiveGateway,
 		When:  []Test{has("hive.graphql.error.codes", "INTERNAL_SERVER_ERROR", "DOWNSTREAM_SERVICE_ERROR")},
 		Means: []Meaning{blames(Unhandled)},

@@ -116,11 +116,6 @@ var _ = cases(
 		misses:  []string{envelopOperation + ` | event.exception.message=[{"message":"no \"code\": a"}]`},
 	},
 	rowCase{
-		row:     "Envelop has the errors of a result as JSON: no",
-		matches: []string{envelopOperation + " | event.exception.type=graphql.execute.error"},
-		misses:  []string{failedResolver},
-	},
-	rowCase{
 		row:     "Hive Gateway lists the codes of the errors: one",
 		matches: []string{hiveExecution + " | hive.graphql.error.codes=DOWNSTREAM_SERVICE_ERROR"},
 		misses:  []string{hiveExecution + " | hive.graphql.error.codes=BAD_USER_INPUT"},
@@ -165,7 +160,7 @@ var _ = cases(
 	},
 	rowCase{
 		row:     "Any other exception",
-		matches: []string{failedResolver + " | event.exception.type=TypeError"},
+		matches: []string{failedResolver + " | event.exception.type=TypeError", envelopOperation + " | event.exception.type=graphql.execute.error"},
 		misses:  []string{failedResolver},
 	},
 )

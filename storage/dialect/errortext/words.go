@@ -34,6 +34,7 @@ var Tags = [...]Tag{
 	{Key: "error.message", Shown: "https://opentelemetry.io/docs/specs/semconv/registry/attributes/error/"},
 	{Key: "error.msg", Shown: "https://github.com/DataDog/dd-trace-java/blob/v1.0.0/dd-trace-api/src/main/java/datadog/trace/api/DDTags.java"},
 	{Key: "echo.error", Shown: "echo-chi"},
+	{Key: "celery.retry.reason", Shown: "celery"},
 	{Key: "gin.errors", Shown: "https://github.com/open-telemetry/opentelemetry-go-contrib/tree/v1.24.0/instrumentation/github.com/gin-gonic"},
 	{Key: "error", Shown: "https://github.com/openzipkin/zipkin-api/blob/master/thrift/zipkinCore.thrift"},
 	{Key: "exception", Shown: "spring-boot3-micrometer-otlp", isType: true},
