@@ -22,6 +22,8 @@ type ClientSpan struct {
 	// The rest is set only for databases. Above is 1 + the index of the parent, if that is one of the spans.
 	Above   int
 	IsError bool
+	// Host is the naming.ComparableHost of the server, or empty.
+	Host string
 }
 
 // ParentNumbered returns a ClientSpan.Parent for a number that siblings share, such as TraceQL's nestedSetParent.
@@ -36,25 +38,40 @@ const maxOverlapping = 512
 // Repeats yields the indexes of each span that only repeats a call, and of the span that stands for that call.
 //
 // A library and the driver below it may both record a call, as siblings. A span is a repeat if it encloses in time a shorter
-// sibling for the same system that has another scope, and is no repeat itself. If there are several, the one that ends
-// last stands for the call, or for an error the last error. That span takes the outcome of its repeat, unless it has another
-// outcome than ok. A mapper that has its driver below it is not compared with its siblings.
+// sibling for the same system that has another scope, names no other host, and is no repeat itself. If there are several, the one
+// that ends last stands for the call, or for an error the last error. That span takes the outcome of its repeat, unless it has
+// another outcome than ok. A mapper that has its driver below it is not compared with its siblings.
 func Repeats(spans []ClientSpan) iter.Seq2[int, int] {
 	return func(yield func(repeat, call int) bool) {
 		order := withoutMappers(spans)
 		slices.SortFunc(order, func(a, b int) int { return spans[a].compare(&spans[b]) })
-		shortestFirst := slices.Clone(order)
-		slices.SortFunc(shortestFirst, func(a, b int) int {
-			return cmp.Or(cmp.Compare(spans[a].End-spans[a].Start, spans[b].End-spans[b].Start), spans[a].compare(&spans[b]))
-		})
 		isCall := make([]bool, len(spans)) // false until a span has had its turn
-		for _, i := range shortestFirst {
-			call := lastWithin(&spans[i], spans, order, isCall)
-			if isCall[i] = call < 0; !isCall[i] && !yield(i, call) {
-				return
+		var shortestFirst []int
+		for len(order) > 0 {
+			family, isMixed := firstFamily(spans, order)
+			order = order[len(family):]
+			if !isMixed {
+				continue
+			}
+			shortestFirst = append(shortestFirst[:0], family...)
+			slices.SortFunc(shortestFirst, func(a, b int) int { return spans[a].compareDurations(&spans[b]) })
+			for _, i := range shortestFirst {
+				call := lastWithin(&spans[i], spans, family, isCall)
+				if isCall[i] = call < 0; !isCall[i] && !yield(i, call) {
+					return
+				}
 			}
 		}
 	}
+}
+
+// firstFamily returns the siblings for one system with which order begins, and whether they have several scopes.
+func firstFamily(spans []ClientSpan, order []int) (family []int, isMixed bool) {
+	first, n := &spans[order[0]], 1
+	for ; n < len(order) && spans[order[n]].compareFamilies(first) == 0; n++ {
+		isMixed = isMixed || spans[order[n]].Scope != first.Scope
+	}
+	return order[:n], isMixed
 }
 
 // NestedRepeats is Repeats for a reader that shows both spans. It yields each repeat with the span that should be its child:
@@ -97,25 +114,23 @@ func withoutMappers(spans []ClientSpan) []int {
 	return indexes
 }
 
-// lastWithin returns the call that outer repeats, or -1. order has the indexes of the spans by compare.
-func lastWithin(outer *ClientSpan, spans []ClientSpan, order []int, isCall []bool) int {
-	end, _ := slices.BinarySearchFunc(order, outer, func(i int, outer *ClientSpan) int {
-		if order := spans[i].compareFamilies(outer); order != 0 {
-			return order
-		}
-		if spans[i].End <= outer.latestEnd() {
+// lastWithin returns the call that outer repeats, or -1. family has the indexes of its siblings, by their ends.
+func lastWithin(outer *ClientSpan, spans []ClientSpan, family []int, isCall []bool) int {
+	end, _ := slices.BinarySearchFunc(family, outer.latestEnd(), func(i int, latest uint64) int {
+		if spans[i].End <= latest {
 			return -1
 		}
 		return 1
 	})
 	last := -1
-	for _, i := range slices.Backward(order[max(end-maxOverlapping, 0):end]) {
+	for _, i := range slices.Backward(family[max(end-maxOverlapping, 0):end]) {
 		inner := &spans[i]
-		if inner.End < outer.Start || inner.compareFamilies(outer) != 0 {
+		if inner.End < outer.Start {
 			break
 		}
 		switch {
-		case !isCall[i] || inner.Start < outer.Start || inner.Scope == outer.Scope:
+		case !isCall[i] || inner.Start < outer.Start || inner.follows(outer) || inner.Scope == outer.Scope:
+		case inner.Host != outer.Host && inner.Host != "" && outer.Host != "":
 		case inner.IsError || !outer.IsError:
 			return i
 		case last < 0:
@@ -125,10 +140,18 @@ func lastWithin(outer *ClientSpan, spans []ClientSpan, order []int, isCall []boo
 	return last
 }
 
+// follows reports whether a span that starts no earlier than another is rather the next call than a part of it: most of it lies
+// after the other's end. That proves nothing if the starts are only a tick apart, because they may really be the same.
+func (s *ClientSpan) follows(o *ClientSpan) bool {
+	return s.End > o.End && s.End-o.End > (s.End-s.Start)/2 && s.Start-o.Start > tick
+}
+
+// tick is the step of the coarsest clock for the starts of spans.
+const tick = uint64(time.Millisecond)
+
 // StartTolerance returns how many nanoseconds later than its times say a span may have run. JavaScript's SDK cuts the start to
 // milliseconds and adds the exact duration. So spans seem to overlap, and one can seem to end before another that it encloses.
 func StartTolerance(start uint64) uint64 {
-	const tick = uint64(time.Millisecond)
 	if start%tick != 0 {
 		return 0
 	}
@@ -142,7 +165,21 @@ func (s *ClientSpan) compare(o *ClientSpan) int {
 	if order := s.compareFamilies(o); order != 0 {
 		return order
 	}
-	return cmp.Or(cmp.Compare(s.End, o.End), cmp.Compare(o.Start, s.Start), strings.Compare(s.Scope, o.Scope))
+	return s.compareEnds(o)
+}
+
+func (s *ClientSpan) compareDurations(o *ClientSpan) int {
+	if order := cmp.Compare(s.End-s.Start, o.End-o.Start); order != 0 {
+		return order
+	}
+	return s.compareEnds(o)
+}
+
+func (s *ClientSpan) compareEnds(o *ClientSpan) int {
+	if order := cmp.Or(cmp.Compare(s.End, o.End), cmp.Compare(o.Start, s.Start)); order != 0 {
+		return order
+	}
+	return strings.Compare(s.Scope, o.Scope)
 }
 
 func (s *ClientSpan) compareFamilies(o *ClientSpan) int {

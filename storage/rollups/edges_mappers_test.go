@@ -44,6 +44,9 @@ type tally map[string][2]int
 func TestMappers(t *testing.T) {
 	connect := driver("")
 	connect.name = "pg-pool.connect"
+	first, next := driver("a"), driver("b")
+	first.duration = 2300 * time.Microsecond
+	next.scope, next.start, next.duration = "other driver", 2*time.Millisecond, 900*time.Microsecond
 	for name, c := range map[string]struct {
 		spans []layer
 		want  tally
@@ -57,6 +60,9 @@ func TestMappers(t *testing.T) {
 		"above a retry":               {[]layer{mapper("a", driver("a").failing(), driver("a").later())}, tally{"db": {1, 0}}},
 		"failing by itself":           {[]layer{mapper("a", driver("a")).failing()}, tally{"db": {1, 0}}},
 		"beside the driver":           {[]layer{mapper("a"), driver("a").later()}, tally{"db": {1, 0}}},
+		"beside another server's":     {[]layer{mapper("a").on("other"), driver("a").later()}, tally{"db": {1, 0}, "other": {1, 0}}},
+		"with its host respelled":     {[]layer{mapper("a").on("DB:5432"), driver("a").later()}, tally{"db": {1, 0}}},
+		"two drivers in turn":         {[]layer{first, next}, tally{"db": {2, 0}}},
 		"alone":                       {[]layer{mapper("a", mapper("a"))}, tally{"postgres": {1, 0}}},
 		"loading a relation":          {[]layer{mapper("a", mapper("b"))}, tally{"postgres": {2, 0}}},
 		"on the local host":           {[]layer{driver("BEGIN").on("localhost"), mapper("a").on("localhost").later()}, tally{"postgresql": {2, 0}}},

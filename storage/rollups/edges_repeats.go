@@ -94,6 +94,7 @@ func (c *columns) eachRepeat(yield func(repeat, call int)) {
 		s := c.clientSpan(int(row))
 		if c.first(int(row), naming.DatabaseSystem) != 0 {
 			s.IsError = storage.ValueAt(c.status, int(row)).Num == storage.StatusError
+			s.Host = naming.ComparableHost(c.names.Text(c.first(int(row), naming.Address)))
 			if at, found := slices.BinarySearch(rows[:len(f.spans)], row-int32(f.parents[row])); found {
 				s.Above = 1 + at
 			}

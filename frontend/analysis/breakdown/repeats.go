@@ -36,6 +36,7 @@ func (c *systemCalls) add(of *spans.Span, s *spanFields, index int) {
 		Scope: of.AsText(scopeName), Start: s.start, End: s.start + uint64(s.duration), IsError: isDatabase && of.Status == ptrace.StatusCodeError})
 	c.indexes = append(c.indexes, index)
 	if isDatabase {
+		c.list[len(c.list)-1].Host = naming.ComparableHost(named(of, naming.Address))
 		c.databases[s.left] = len(c.list)
 	}
 }

@@ -195,6 +195,16 @@ func IsLocalAddress(address string) bool {
 	return IsLocal(host)
 }
 
+// ComparableHost returns one text for the ways in which two libraries may write an address: with or without its port, in
+// either case, and by any name of the local host.
+func ComparableHost(address string) string {
+	host, _ := SplitPort(address)
+	if IsLocal(host) {
+		return "localhost"
+	}
+	return strings.ToLower(strings.Trim(host, "[]"))
+}
+
 // CacheSystems are the database systems that count as caches.
 var CacheSystems = []string{"coherence", "geode", "hazelcast", "memcached", "redis", "valkey"}
 

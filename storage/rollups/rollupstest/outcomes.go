@@ -109,6 +109,13 @@ func (s *span) isDatabaseError() bool {
 	return s.databaseSystem() != "" && s.Status().Code() == ptrace.StatusCodeError
 }
 
+func (s *span) databaseHost() string {
+	if s.databaseSystem() == "" {
+		return ""
+	}
+	return naming.ComparableHost(s.address())
+}
+
 // repeated returns the span for the call that a span only repeats, or nil.
 func (g *graph) repeated(s *span) (call *span) {
 	if s.system() == "" || g.isAboveDriver(s) {
@@ -117,9 +124,12 @@ func (g *graph) repeated(s *span) (call *span) {
 	for _, o := range g.byTrace[s.TraceID()] {
 		isSibling := o.ParentSpanID() == s.ParentSpanID() && o.service == s.service
 		isOtherLibrary := o.system() == s.system() && o.scope.Name() != s.scope.Name()
-		endsInTime := o.end() <= s.end() || s.StartTimestamp()%1e6 == 0 && o.end()-s.end() < 1e6
+		excess := o.end() - s.end()
+		isPlausible := o.StartTimestamp()-s.StartTimestamp() <= 1e6 || excess <= uint64(max(o.duration(), 0))/2
+		endsInTime := o.end() <= s.end() || s.StartTimestamp()%1e6 == 0 && excess < 1e6 && isPlausible
+		isElsewhere := o.databaseHost() != "" && s.databaseHost() != "" && o.databaseHost() != s.databaseHost()
 		isWithin := o.StartTimestamp() >= s.StartTimestamp() && endsInTime && byDuration(o, s) < 0
-		if !isSibling || !isOtherLibrary || !isWithin {
+		if !isSibling || !isOtherLibrary || !isWithin || isElsewhere {
 			continue
 		}
 		sharesError := func(o *span) bool { return s.isDatabaseError() && o.isDatabaseError() }
