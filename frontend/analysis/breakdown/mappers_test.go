@@ -56,3 +56,40 @@ func TestLoopsAreRepeatedStatements(t *testing.T) {
 		})
 	}
 }
+
+func TestStepsAreNotSplitByTheirStatements(t *testing.T) {
+	query := func(system, text string) testspans.Attributes {
+		return testspans.Attributes{"db.system.name": system, "db.query.text": text}
+	}
+	read, write, get := query("mysql", "select a from items"), query("mysql", "update stock set a = 1 where b = 2"), query("redis", "GET item")
+	post := testspans.Attributes{"http.request.method": "POST", "server.address": "mail"}
+	// Each step has the calls below one span. A step without calls fails.
+	for name, c := range map[string]struct {
+		steps [][]testspans.Attributes
+		kind  string
+		calls float64
+	}{
+		"an attempt fails before its query": {[][]testspans.Attributes{nil, nil, {read}}, Retry, 2},
+		"iterations branch":                 {slices.Repeat([][]testspans.Attributes{{read}, {write, post}}, 3), Loop, 6},
+		"iterations miss a cache":           {slices.Repeat([][]testspans.Attributes{{get}, {get, read}}, 3), Loop, 6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(t)
+			id := l.trace(0, at("root", "", 0, 60))
+			for i, calls := range c.steps {
+				step := testspans.Span{Trace: id, ID: testspans.ID(uint64(10*i + 1)), Parent: spanID("root"), Service: "app", Name: "step",
+					Start: l.start.Add(time.Duration(10*i) * time.Millisecond), Duration: 8 * time.Millisecond, Status: testspans.ErrorIf(calls == nil)}
+				l.Next.Join(step)
+				for k, attributes := range calls {
+					l.Next.Join(testspans.Span{Trace: id, ID: testspans.ID(uint64(10*i + k + 2)), Parent: step.ID, Service: "app", Name: "call",
+						Kind: ptrace.SpanKindClient, Attributes: attributes, Start: step.Start.Add(time.Duration(4*k) * time.Millisecond), Duration: 3 * time.Millisecond})
+				}
+			}
+			l.Push("a", false)
+			found := slices.DeleteFunc(l.compute(l.request(`{ name = "root" }`)).Patterns, func(p Pattern) bool { return p.Kind != c.kind })
+			if len(found) != 1 || float64(found[0].Selection.Calls) != c.calls {
+				t.Errorf("the patterns are %+v", found)
+			}
+		})
+	}
+}

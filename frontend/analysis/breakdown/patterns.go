@@ -2,6 +2,7 @@ package breakdown
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -144,20 +145,33 @@ func (f *patternFinder) findRepetitions(parent *span) {
 	f.siblings = f.siblings[:0]
 	for _, i := range parent.children {
 		if c := &f.spans.list[i]; !f.tree.nodes[c.node].isOther {
-			f.siblings = append(f.siblings, sibling{span: c, shape: f.shapes.of(c.statement) + shapeOf(c.collection), order: len(f.siblings)})
+			f.siblings = append(f.siblings, sibling{span: c, order: len(f.siblings)})
 		}
 	}
-	same := func(a, b sibling) int { return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.shape, b.shape)) }
-	slices.SortFunc(f.siblings, func(a, b sibling) int { return cmp.Or(same(a, b), cmp.Compare(a.order, b.order)) })
-	for rest := f.siblings; len(rest) > 0; {
-		n := 1
-		for n < len(rest) && same(rest[0], rest[n]) == 0 {
-			n++
+	for ofPath := range groupsOf(f.siblings, func(c sibling) uint64 { return uint64(c.node) }) {
+		f.setShapes(ofPath)
+		for calls := range groupsOf(ofPath, func(c sibling) uint64 { return c.shape }) {
+			f.findLoop(calls, f.findRetries(calls))
 		}
-		f.findLoop(rest[:n], f.findRetries(rest[:n]))
-		rest = rest[n:]
 	}
 	slices.SortFunc(f.siblings, func(a, b sibling) int { return cmp.Compare(a.order, b.order) })
+}
+
+// groupsOf sorts calls, and yields those that have the same key, by start time.
+func groupsOf(calls []sibling, key func(sibling) uint64) iter.Seq[[]sibling] {
+	slices.SortFunc(calls, func(a, b sibling) int { return cmp.Or(cmp.Compare(key(a), key(b)), cmp.Compare(a.order, b.order)) })
+	return func(yield func([]sibling) bool) {
+		for rest := calls; len(rest) > 0; {
+			n := 1
+			for n < len(rest) && key(rest[n]) == key(rest[0]) {
+				n++
+			}
+			if !yield(rest[:n]) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
 }
 
 // findRetries records the retries among calls of one kind, and returns their number. In a loop, the call

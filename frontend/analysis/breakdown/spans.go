@@ -90,6 +90,9 @@ type span struct {
 	remote bool
 	// borrows is set if the statement is that of another span: see borrowStatements.
 	borrows bool
+	// store is the system to which the span's statements go. doesMore is set if it also calls anything else.
+	store    string
+	doesMore bool
 }
 
 // spanTree holds the spans of one trace. Its memory is reused for the next trace.
