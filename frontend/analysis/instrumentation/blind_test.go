@@ -194,6 +194,16 @@ var blindSpots = []struct {
 	{"a known server", twelve(func(s *site, at time.Duration) {
 		s.span(s.serve(at, "POST /graphql", 200), "pay", internal, ms, 9*ms, "name=query Cart", "graphql.operation.type=query", "graphql.operation.name=Cart")
 	}), "", ""},
+	{"a gateway forwards GraphQL", twelve(func(s *site, at time.Duration) {
+		for range 2 {
+			s.span(s.serve(at, "POST /graphql", 200), "pay", client, ms, ms, "server.address=api", "url.full=http://api/graphql")
+		}
+		s.serve(at, "POST /graphql", 401)
+	}), "", ""},
+	{"only the gateway's callee has the path", twelve(func(s *site, at time.Duration) {
+		call := s.call(s.serve(at, "POST /graphql", 200), ms, "api", 200)
+		s.span(call, "api", server, 0, ms, "name=POST /graphql", "http.request.method=POST", "http.route=/graphql", "url.path=/graphql")
+	}), "", ""},
 	{"a client of GraphQL", twelve(func(s *site, at time.Duration) {
 		s.span(s.serve(at, "GET /cart", 200), "pay", client, ms, ms, "server.address=api", "acme.document=query Cart { id }")
 	}), "", ""},
@@ -209,6 +219,8 @@ var blindSpots = []struct {
 	{"the producer names the queue", twelve(func(s *site, at time.Duration) {
 		s.span(s.span(nil, "web", producer, at, ms, "messaging.destination.name=mails"), "pay", consumer, 9*ms, ms)
 	}), "", ""},
+	{"a remedy keeps the queue that a run has", twelve(func(s *site, at time.Duration) { s.span(nil, "pay", consumer, at, ms) }),
+		"unnamed-queue 12", `span.attributes["messaging.destination.name"] == nil`},
 	{"a routing key names it", twelve(func(s *site, at time.Duration) {
 		s.span(nil, "pay", consumer, at, ms, "messaging.destination.name=", "messaging.rabbitmq.destination.routing_key=mails")
 	}), "", ""},
@@ -253,6 +265,10 @@ var blindSpots = []struct {
 		s.query(request, "pay", "db.system=mysql", "net.peer.name=users")
 	}), "unnamed-database 12", `span.attributes["net.peer.name"] == nil`},
 	{"the only database has one client", twelve(func(s *site, at time.Duration) { s.query(s.serve(at, "GET /cart", 200), "pay", "db.system=mysql") }), "", ""},
+	{"a managed store has no host", twelve(func(s *site, at time.Duration) {
+		s.query(s.serve(at, "GET /cart", 200), "pay", "db.system=dynamodb")
+		s.query(s.span(nil, "web", server, at, 9*ms), "web", "db.system=dynamodb")
+	}), "", ""},
 	{"databases are embedded", twelve(func(s *site, at time.Duration) {
 		request := s.serve(at, "GET /cart", 200)
 		s.query(request, "pay", "db.system.name=sqlite", "db.namespace=carts")

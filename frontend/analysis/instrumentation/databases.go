@@ -14,10 +14,11 @@ import (
 )
 
 var (
-	// embeddedSystem has the databases that usually run within their client.
-	embeddedSystem = patternOf(`(?i:.*sqlite.*|libsql|h2|h2database|hsqldb|derby|duckdb|pglite|leveldb|rocksdb|lmdb|bbolt|boltdb|badger|pebble|realm|litedb|.*memory.*)`)
-	sqlText        = patternOf(`(?is:\s*(select\s.*\sfrom|insert\s+into|update\s.*\sset|delete\s+from)\s.*)`)
-	hostText       = patternOf(`[\w.-]+(:\d+)?`)
+	// hostlessSystem has the databases that usually run within their client, and those of clouds that are addressed by name.
+	hostlessSystem = patternOf(`(?i:.*sqlite.*|libsql|h2|h2database|hsqldb|derby|duckdb|pglite|leveldb|rocksdb|lmdb|bbolt|boltdb|badger|pebble|realm|litedb|.*memory.*|` +
+		`.*(dynamo|cosmos|spanner|firestore|datastore|bigtable|bigquery|athena).*)`)
+	sqlText  = patternOf(`(?is:\s*(select\s.*\sfrom|insert\s+into|update\s.*\sset|delete\s+from)\s.*)`)
+	hostText = patternOf(`[\w.-]+(:\d+)?`)
 )
 
 // The keys by which a span names the place, the system and the name of a database.
@@ -47,7 +48,7 @@ func (c *checker) checkDatabases(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	examples = slices.DeleteFunc(examples, decoded.isEmbedded)
+	examples = slices.DeleteFunc(examples, decoded.needsNoHost)
 	if len(examples) == 0 {
 		return nil
 	}
@@ -81,7 +82,7 @@ func (c *checker) readHostless(ctx context.Context) ([]counted, period, error) {
 		return nil, period{}, err
 	}
 	found, in, err := c.newest(ctx, UnnamedDatabase, fmt.Sprintf("{ %s && kind = client && %s && !%s && !%s && %s } | select(%s)", c.own,
-		anyKey(slices.Concat(systemKeys, databaseKeys), hasText), anyKey(placeKeys, hasText), anyKey(systemKeys, embeddedSystem.comparison()),
+		anyKey(slices.Concat(systemKeys, databaseKeys), hasText), anyKey(placeKeys, hasText), anyKey(systemKeys, hostlessSystem.comparison()),
 		spanfilter.NoRepeat, databaseFields))
 	return slices.DeleteFunc(found, func(s counted) bool {
 		return !slices.ContainsFunc(edges, func(e rollups.Series) bool { return isAlike(e.Server.Name, nodeOf(&s)) })
@@ -133,7 +134,7 @@ func (d decoded) systemKey() string {
 	})
 }
 
-func (d decoded) isEmbedded() bool { return embeddedSystem.whole.MatchString(d.text(d.systemKey())) }
+func (d decoded) needsNoHost() bool { return hostlessSystem.whole.MatchString(d.text(d.systemKey())) }
 
 // mendDatabase returns the statements for a call. If no attribute has the host, it is the only one that the other calls to such a
 // database name, if there is one.

@@ -2,6 +2,7 @@ package instrumentation
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -99,11 +100,13 @@ type judged struct {
 	roles    []derived.Role
 	outcomes []derived.Outcome
 	signs    map[trace.SpanID]sign
+	// successes has the spans that have succeeded without a sign, the latest start first.
+	successes []int
 }
 
 // hiddenIn returns the requests of a trace that have an unexplained failure, each with its best evidence. The trace must have
-// all spans of the service, with evidenceFields.
-func hiddenIn(t *traceql.TraceMatch, p *traffic.Profile, signs map[trace.SpanID]sign) (found []Hidden) {
+// all spans of the service, with evidenceFields. It stops early if ctx ends.
+func hiddenIn(ctx context.Context, t *traceql.TraceMatch, p *traffic.Profile, signs map[trace.SpanID]sign) (found []Hidden) {
 	if len(t.Spansets) != 1 || t.Spansets[0].Matched > len(t.Spansets[0].Spans) { // the explanation may be among the others
 		return nil
 	}
@@ -114,8 +117,12 @@ func hiddenIn(t *traceql.TraceMatch, p *traffic.Profile, signs map[trace.SpanID]
 		node := rollups.Node{Name: cmp.Or(s.Service, trace.UnknownService), Namespace: s.Namespace}
 		j.roles = append(j.roles, p.RoleOf(node, s.Operation, int32(s.Kind), classOf(s)))
 		j.outcomes = append(j.outcomes, p.OutcomeOf(node, s.Operation, s.Outcome(), s.Code()))
+		if j.outcomes[i] == derived.OutcomeOK && signs[s.ID] == 0 {
+			j.successes = append(j.successes, i)
+		}
 	}
-	for i := range j.spans {
+	slices.SortFunc(j.successes, func(a, b int) int { return cmp.Compare(j.spans[b].Start, j.spans[a].Start) })
+	for i := 0; i < len(j.spans) && ctx.Err() == nil; i++ {
 		r, how := j.weigh(i)
 		if how == none {
 			continue
@@ -195,13 +202,14 @@ func (j *judged) isCounted(r int) bool {
 // rounding is by how much a span may seem to begin before the end of the one that it follows.
 const rounding = uint64(time.Millisecond)
 
-// anyLaterSuccess reports whether a span that passes a test has begun after another, and has succeeded.
-func (j *judged) anyLaterSuccess(i int, passes func(later int) bool) bool {
+// anyLater reports whether a span that passes a test has begun after another. among must be ordered like successes.
+func (j *judged) anyLater(i int, among []int, passes func(later int) bool) bool {
 	failed := &j.spans[i]
-	for k := range j.spans {
-		s := &j.spans[k]
-		isLater := s.Start > failed.Start && s.Start+rounding >= failed.End && !j.contains(i, k)
-		if isLater && j.outcomes[k] == derived.OutcomeOK && j.signs[s.ID] == 0 && passes(k) {
+	for _, k := range among {
+		if start := j.spans[k].Start; start <= failed.Start || start+rounding < failed.End {
+			break
+		}
+		if !j.contains(i, k) && passes(k) {
 			return true
 		}
 	}
@@ -212,7 +220,7 @@ func (j *judged) anyLaterSuccess(i int, passes func(later int) bool) bool {
 func (j *judged) isRetried(i int) bool {
 	for at := i; at != spans.None && (at == i || j.outcomes[at] == derived.OutcomeFailed); at = j.tree.Parent(at) {
 		first := &j.spans[at]
-		if j.anyLaterSuccess(at, func(k int) bool {
+		if j.anyLater(at, j.successes, func(k int) bool {
 			next := &j.spans[k]
 			return next.Kind == first.Kind && next.Operation == first.Operation && next.Text(semconv.Callee) == first.Text(semconv.Callee)
 		}) {
@@ -229,16 +237,22 @@ func (j *judged) isHandled(i, r int, p protocol) bool {
 		return true
 	}
 	mayFallBack := isOutgoing(&j.spans[i]) && (p == coded || p == post)
-	return mayFallBack && j.anyLaterSuccess(i, func(k int) bool { return isOutgoing(&j.spans[k]) && j.contains(r, k) })
+	return mayFallBack && j.anyLater(i, j.successes, func(k int) bool { return isOutgoing(&j.spans[k]) && j.contains(r, k) })
 }
 
 // hasOnlyRetries reports whether the words of a span are about failures below it that were all retried within it.
 func (j *judged) hasOnlyRetries(i int) (has bool) {
+	within := map[string][]int{} // by operation
+	for _, k := range j.successes {
+		if operation := j.spans[k].Operation; j.contains(i, k) {
+			within[operation] = append(within[operation], k)
+		}
+	}
 	for k, outcome := range j.outcomes {
 		if outcome != derived.OutcomeFailed || !j.contains(i, k) {
 			continue
 		}
-		if !j.anyLaterSuccess(k, func(next int) bool { return j.contains(i, next) && j.spans[next].Operation == j.spans[k].Operation }) {
+		if !j.anyLater(k, within[j.spans[k].Operation], func(int) bool { return true }) {
 			return false
 		}
 		has = true

@@ -100,17 +100,17 @@ func (f *FailureSearch) Find(ctx context.Context) (found []Hidden, from uint64, 
 		Query: "{ " + own + " } | select(" + evidenceFields + ")", Within: f.Within, Sample: spans.ByID(slices.Collect(maps.Keys(suspects))),
 		Page: sampledTraces, SpansOfTrace: maxSpansOfTrace,
 	}
-	_, err = f.Reader.Each(ctx, &whole, func(_ context.Context, page *traceql.SearchAnswer) error {
+	_, err = f.Reader.Each(ctx, &whole, func(ctx context.Context, page *traceql.SearchAnswer) error {
 		for i := range page.Traces {
 			t := &page.Traces[i]
-			for _, h := range hiddenIn(t, f.Profile, suspects[t.ID].signs) {
+			for _, h := range hiddenIn(ctx, t, f.Profile, suspects[t.ID].signs) {
 				h.Query, h.oneIn = queries[h.sign], suspects[t.ID].oneIn
 				if !isDismissed(f.Rules, f.Profile.Service.Name, HiddenFailures, h.Operation) {
 					found = append(found, h)
 				}
 			}
 		}
-		return nil
+		return ctx.Err()
 	})
 	return found, from, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 var (
@@ -18,6 +19,7 @@ var (
 	// operationTitle is the name of a span, and document the text of a request.
 	operationTitle = patternOf(`(query|mutation|subscription) \w+`)
 	document       = patternOf(`(?s:\s*(query|mutation|subscription)(\s+\w+)?\s*(\(.*)?\{.*)`)
+	graphQLTarget  = patternOf(`(?i:[^?]*/graphql/?(\?.*)?)`)
 )
 
 // operationParts takes the type and the name from an operationTitle or a document.
@@ -53,10 +55,17 @@ func (c *checker) checkGraphQL(ctx context.Context) error {
 		return nil
 	}
 	found, in, err := c.newest(ctx, UnnamedGraphQL, "("+strings.Join(ways, " || ")+") | select(span:operation)")
-	if err != nil || len(found) < minRequests || c.mayLackSpans() {
+	if err != nil || len(found) < minRequests {
+		return err
+	}
+	if forwards, err := c.forwardsGraphQL(ctx, requests, found); err != nil || forwards || c.mayLackSpans() {
 		return err
 	}
 	n := c.noticeOf(UnnamedGraphQL, found)
+	if c.noRemedies {
+		c.report(n, in)
+		return nil
+	}
 	steps, _, err := c.newest(ctx, "", fmt.Sprintf("{ %[1]s && %[3]s } || ({ %[1]s && %[3]s } >> { %[2]s && kind != client && kind != producer })",
 		requests, c.own, traffic.OfOperation(found[0].Operation)))
 	if err != nil {
@@ -66,6 +75,20 @@ func (c *checker) checkGraphQL(ctx context.Context) error {
 	n.Statements = mendGraphQL(examples)
 	c.report(n, in)
 	return err
+}
+
+// forwardsGraphQL reports whether the service passes most of some requests on to a GraphQL server. A gateway answers a few by
+// itself, such as those that it refuses.
+func (c *checker) forwardsGraphQL(ctx context.Context, requests string, found []counted) (bool, error) {
+	calls := traffic.And(c.own, "kind = client", anyKey(semconv.Target, graphQLTarget.comparison()))
+	servers := traffic.And(c.visible, "!("+c.profile.Spans()+")", traffic.OfClasses(derived.ClassGraphQLHTTP, derived.ClassGraphQL))
+	forwarded, _, err := c.newest(ctx, "", fmt.Sprintf("{ (%s) || (%s) } << { %s && %s }", calls, servers, requests, traffic.OfOperation(found[0].Operation)))
+	isForwarded := map[trace.ID]bool{}
+	for _, s := range forwarded {
+		isForwarded[s.trace] = true
+	}
+	answered := slices.DeleteFunc(slices.Clone(found), func(s counted) bool { return isForwarded[s.trace] })
+	return 2*len(answered) < len(found), err
 }
 
 // mendGraphQL returns the statements that make operations and resolvers of the spans of some requests.

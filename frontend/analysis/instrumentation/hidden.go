@@ -56,6 +56,10 @@ func (c *checker) checkFailures(ctx context.Context) error {
 	if from > in.Start {
 		in.Start, in.shortened = min(from, found[len(found)-1].request.Start), true
 	}
+	if c.noRemedies {
+		c.report(n, in)
+		return nil
+	}
 	if err := c.mendCodes(ctx, &n, found, in); err != nil {
 		return err
 	}

@@ -66,6 +66,8 @@ type Request struct {
 
 	// maxSpans replaces searchedSpans in tests.
 	maxSpans float64
+	// noRemedies saves the searches for the statements and the entries of notices.
+	noRemedies bool
 }
 
 // Answer has the notices. Those of one kind are together.
@@ -182,8 +184,10 @@ func Check(ctx context.Context, q Querier, id tenant.ID, r Request) (*Answer, er
 		(*checker).checkModels, (*checker).checkVersion)
 }
 
-// CheckFailures is Check for only the notices that may hide failures. See Notice.HidesFailuresOf.
+// CheckFailures is Check for only the notices that may hide failures, without their statements and entries.
+// See Notice.HidesFailuresOf.
 func CheckFailures(ctx context.Context, q Querier, id tenant.ID, r Request) (*Answer, error) {
+	r.noRemedies = true
 	return runChecks(ctx, q, id, r, (*checker).checkFailures, (*checker).checkGraphQL)
 }
 

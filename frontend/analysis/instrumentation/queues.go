@@ -74,5 +74,9 @@ func mendQueue(run decoded) (statements []string) {
 			return append(statements, copyTo(semconv.DestinationName, key, "(span.kind == SPAN_KIND_CONSUMER or span.kind == SPAN_KIND_PRODUCER)"))
 		}
 	}
-	return append(statements, set(attribute(semconv.DestinationName), literal(run.Name()), inService(run.service), isNamed(run.Name())))
+	where := []string{inService(run.service), isNamed(run.Name())}
+	for _, key := range conventionalKeys(naming.Destination, naming.RoutingKey) { // other runs of that name may have their queue
+		where = append(where, isAbsent(key))
+	}
+	return append(statements, set(attribute(semconv.DestinationName), literal(run.Name()), where...))
 }

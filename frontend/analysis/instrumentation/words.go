@@ -57,9 +57,10 @@ var wordsOf = map[Kind]words{
 		remedy: "Give the span of a run the kind `CONSUMER`, and set `" + semconv.DestinationName + "` on it and on the producer's span.",
 	},
 	UnnamedDatabase: {
-		many:   "calls to a database name no host",
-		harm:   "The map lacks the database, shows it as two nodes, or shows several as one. One fault can then page twice, or be blamed on the wrong node.",
-		remedy: "Set `" + semconv.ServerAddress + "` and `" + semconv.DBSystemName + "` on these spans, as the other clients of the database do, or add the instrumentation for the driver.",
+		many: "calls to a database name no host",
+		harm: "The map lacks the database, shows it as two nodes, or shows several as one. One fault can then page twice, or be blamed on the wrong node.",
+		remedy: "Set `" + semconv.ServerAddress + "` and `" + semconv.DBSystemName + "` on these spans, as the other clients of the database do, or add the instrumentation for the driver. " +
+			"Check a host that a statement fills in: it is a guess, and may be that of another service's database.",
 	},
 	BrokenContext: {
 		harm: "Each of these requests is two traces. The map shows the callee as called by a user, and incident detection and the breakdown cannot follow a fault into it.",
