@@ -3,6 +3,7 @@ package ruler
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -100,7 +101,7 @@ func (e *evaluator) findBlind(ctx context.Context, id tenant.ID, subjects ...fai
 		return nil, reasonOf(ctx, err)
 	}
 	if lacks := describeGap(&found.Completeness); !found.Completeness.Complete() {
-		return nil, fmt.Errorf("%w: %s", errIncomplete, lacks)
+		return nil, reasonOf(ctx, fmt.Errorf("%w: %s", errIncomplete, lacks))
 	}
 	if !found.HasSpans {
 		return nil, nil
@@ -156,25 +157,43 @@ func (t *tenantRules) failureSubjects(metrics *limits.Metrics) map[[2]string][]f
 	return all
 }
 
+// blindCheck says when the subjects of a service and environment are checked next.
+type blindCheck struct {
+	due time.Time
+	// timedOut is set if the last check has taken too long. Another would only hold a slot again, so none is made before due.
+	timedOut bool
+}
+
 // watchBlindness keeps state.Blind up to date until ctx ends. A subject that has a result is checked again after namesInterval, so
 // saving a rule checks only its own service. One that has none is tried sooner.
 func (w *worker) watchBlindness(ctx context.Context, rules *tenantRules) {
 	sites := rules.failureSubjects(&w.o.Limits.Of(w.id).Metrics)
 	w.enterBlind(sites, nil)
+	checks := map[[2]string]*blindCheck{}
+	for site := range sites {
+		checks[site] = cmp.Or(w.blindChecks[site], &blindCheck{due: time.Now().Add(namesInterval)})
+	}
+	w.blindChecks = checks
 	backoff := wait.Backoff{First: firstRetry, Max: namesInterval}
-	for due := time.Now().Add(namesInterval); len(sites) > 0; {
-		isDue := !time.Now().Before(due)
-		if isDue {
-			due = time.Now().Add(namesInterval)
-		}
-		isOpen := false
-		for _, subjects := range sites {
-			if isDue || !w.knowsBlindness(subjects) {
-				w.enterBlind(sites, w.checkBlindness(ctx, subjects))
-				isOpen = isOpen || !w.knowsBlindness(subjects)
+	for len(sites) > 0 {
+		wake, isOpen := time.Now().Add(namesInterval), false
+		for site, subjects := range sites {
+			check := checks[site]
+			lacksResult := func() bool { return !check.timedOut && !w.knowsBlindness(subjects) }
+			if !time.Now().Before(check.due) || lacksResult() {
+				blind, err := w.checkBlindness(ctx, subjects)
+				w.enterBlind(sites, blind)
+				if ctx.Err() != nil {
+					return
+				}
+				*check = blindCheck{due: time.Now().Add(namesInterval), timedOut: errors.Is(err, errTimeout)}
+				isOpen = isOpen || lacksResult()
+			}
+			if check.due.Before(wake) {
+				wake = check.due
 			}
 		}
-		pause := time.Until(due)
+		pause := time.Until(wake)
 		if isOpen {
 			pause = min(pause, backoff.Next())
 		}
@@ -184,13 +203,12 @@ func (w *worker) watchBlindness(ctx context.Context, rules *tenantRules) {
 	}
 }
 
-func (w *worker) checkBlindness(ctx context.Context, subjects []failuresOf) (blind map[string]bool) {
-	var err error
+func (w *worker) checkBlindness(ctx context.Context, subjects []failuresOf) (blind map[string]bool, err error) {
 	w.withLimits(ctx, func(ctx context.Context) { blind, err = w.own.findBlind(ctx, w.id, subjects...) })
 	if err != nil && ctx.Err() == nil {
 		w.log.Info("cannot check now whether the rules of a service can see its failures; retrying", "service", subjects[0].service, "err", err)
 	}
-	return blind
+	return blind, err
 }
 
 func (w *worker) knowsBlindness(subjects []failuresOf) bool {

@@ -46,6 +46,8 @@ type worker struct {
 	idle            atomic.Bool // see watchIdle
 	// reportedRetention is the record of the history's retention that the log knows of.
 	reportedRetention retention.Limit
+	// blindChecks belongs to watchBlindness. It is here so that a change of the rules postpones no check.
+	blindChecks map[[2]string]*blindCheck
 
 	stateMu    sync.Mutex
 	state      *state
