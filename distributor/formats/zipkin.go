@@ -1,7 +1,6 @@
 package formats
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -72,12 +71,14 @@ func fromZipkin(spans []*zipkin.SpanModel, report *lenient.Report) (ptrace.Trace
 	var usual, odd []*zipkin.SpanModel
 	spans = slices.DeleteFunc(spans, func(s *zipkin.SpanModel) bool { return s == nil })
 	spans = withinMaxTags(spans, report, func(s *zipkin.SpanModel) int { return len(s.Tags) })
+	for _, s := range spans {
+		respell(s, report)
+	}
 	completeParts(spans)
 	for _, s := range spans {
 		if isUnset(s.Timestamp) {
 			startOf(s, now)
 		}
-		respell(s, report)
 		if wouldBeCut(s) {
 			odd = append(odd, s)
 		} else {
@@ -102,39 +103,6 @@ func fromZipkin(spans []*zipkin.SpanModel, report *lenient.Report) (ptrace.Trace
 		rs.Resource().Attributes().RemoveIf(func(_ string, v pcommon.Value) bool { return v.Str() == noService })
 	}
 	return out, nil
-}
-
-// completeParts gives a span without a time the start, kind and service of the span that it is a part of, if the
-// request has that. The two are then copies.
-func completeParts(spans []*zipkin.SpanModel) {
-	if !slices.ContainsFunc(spans, func(s *zipkin.SpanModel) bool { return isUnset(s.Timestamp) }) {
-		return
-	}
-	type side struct {
-		trace   zipkin.TraceID
-		id      zipkin.ID
-		shared  bool
-		service string
-	}
-	sideOf := func(s *zipkin.SpanModel) side {
-		return side{s.TraceID, s.ID, s.Shared, cmp.Or(s.LocalEndpoint, new(zipkin.Endpoint)).ServiceName}
-	}
-	timed := map[side]*zipkin.SpanModel{}
-	for _, s := range slices.Backward(spans) {
-		if !isUnset(s.Timestamp) {
-			timed[sideOf(s)], timed[side{s.TraceID, s.ID, s.Shared, ""}] = s, s
-		}
-	}
-	for _, part := range spans {
-		whole := timed[sideOf(part)]
-		if whole == nil || !isUnset(part.Timestamp) || part.Kind != "" && part.Kind != whole.Kind {
-			continue
-		}
-		part.Timestamp, part.Kind = whole.Timestamp, whole.Kind
-		if sideOf(part).service == "" {
-			part.LocalEndpoint = whole.LocalEndpoint
-		}
-	}
 }
 
 // isUnset reports whether a time was missing: in JSON it is then zero, in protobuf 1970.
@@ -187,9 +155,6 @@ func startOf(s *zipkin.SpanModel, now time.Time) {
 		if !isUnset(a.Timestamp) && a.Timestamp.Before(s.Timestamp) {
 			s.Timestamp = a.Timestamp
 		}
-	}
-	if s.Tags == nil {
-		s.Tags = map[string]string{}
 	}
 	s.Tags[noStart] = "true"
 }
