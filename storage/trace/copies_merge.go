@@ -18,7 +18,7 @@ import (
 // The result has every field and attribute that any copy has, in the span, its resource and its scope. Where copies
 // differ, the one that ends last counts, and among those the value with the greater canonical form. It has the events
 // and links of all copies, each as often as one copy has it, and the events in the order of their times. Maps are merged
-// like attributes, and take the place of any other value.
+// like attributes, and take the place of any other value. A status message is dropped with its code (mergeStatus).
 //
 // If the copies differ in their namespace, or only some have one, the result has a list of all (mixedNamespaces).
 //
@@ -138,7 +138,13 @@ func (m *copyMerger) merge(of *message, messages [][]byte) []byte {
 		for n, b := range messages {
 			EachOccurrence(b, uint32(num), func(data []byte) { inner[n] = append(inner[n], data...) })
 		}
-		best[place{num: uint32(num)}] = &placed{fields: appendMessageField(nil, byte(num), m.merge(of.subs[num], inner)), rank: m.duration}
+		var merged []byte
+		if of.subs[num] == statusMessage {
+			merged = m.mergeStatus(inner)
+		} else {
+			merged = m.merge(of.subs[num], inner)
+		}
+		best[place{num: uint32(num)}] = &placed{fields: appendMessageField(nil, byte(num), merged), rank: m.duration}
 	}
 	return m.mergePlaces(of, messages, best, func(at place) uint64 { return at.hash(of) }, 0)
 }

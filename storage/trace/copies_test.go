@@ -118,6 +118,34 @@ func TestCopiesOracle(t *testing.T) {
 	}
 }
 
+func TestMessageBelongsToItsCode(t *testing.T) {
+	const unset, ok, failed = ptrace.StatusCodeUnset, ptrace.StatusCodeOk, ptrace.StatusCodeError
+	at := func(duration uint64, code ptrace.StatusCode, message string) []byte {
+		return sent{end: sentStart + duration, code: code, message: message}.otlp(t, nil)
+	}
+	for name, c := range map[string]struct {
+		copies  [][]byte
+		code    ptrace.StatusCode
+		message string
+	}{
+		"another code":        {[][]byte{at(10, failed, "tmp"), at(20, ok, "")}, ok, ""},
+		"no later code":       {[][]byte{at(10, failed, "kept"), at(20, unset, "")}, failed, "kept"},
+		"the same code":       {[][]byte{at(10, failed, "kept"), at(20, failed, "")}, failed, "kept"},
+		"message of no code":  {[][]byte{at(10, ok, ""), at(20, unset, "odd")}, ok, ""},
+		"the code returns":    {[][]byte{at(10, failed, "tmp"), at(20, ok, ""), at(30, failed, "")}, failed, ""},
+		"after another code":  {[][]byte{at(10, ok, "fine"), at(20, failed, "kept"), at(30, failed, "")}, failed, "kept"},
+		"its code wins a tie": {[][]byte{at(10, ok, ""), at(10, failed, "kept"), at(30, failed, "")}, failed, "kept"},
+		"its code loses one":  {[][]byte{at(10, ok, "fine"), at(10, failed, ""), at(30, ok, "")}, ok, ""},
+	} {
+		for n, last := range c.copies {
+			others := mustAssemble(t, slices.Delete(slices.Clone(c.copies), n, n+1)...).Wire()
+			if got := onlySpan(t, mustAssemble(t, others, last).Wire()); got.code != c.code || got.message != c.message {
+				t.Errorf("%s, with copy %d last: %v %q, want %v %q", name, n, got.code, got.message, c.code, c.message)
+			}
+		}
+	}
+}
+
 func TestSpansThatAreNoCopies(t *testing.T) {
 	asRecord := func(_ ptrace.ResourceSpans, s ptrace.Span) {
 		id := pcommon.SpanID{3: 2}

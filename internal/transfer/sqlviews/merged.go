@@ -212,6 +212,11 @@ func (r *recipe) add(want any, from []value) (err error) {
 		return nil
 	}
 	switch want := want.(type) {
+	case string:
+		if want == "" { // the status messages of all copies are overruled
+			r.text += `""`
+			return nil
+		}
 	case map[string]any:
 		return r.addObject(want, func(key string) []value { return members(from, key) })
 	case []any:

@@ -3,12 +3,14 @@ package sqlviews
 import (
 	"encoding/binary"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 func TestMarksAreBounded(t *testing.T) {
@@ -38,6 +40,26 @@ func TestCopiesOutsideTheRangeAreNotMerged(t *testing.T) {
 	}
 	if list, err := copies.merge(); err != nil || len(list) != 2 || list[0].Row != 1 || list[1].Row != 2 {
 		t.Errorf("merged are %v, %v; want rows 1 and 2", list, err)
+	}
+}
+
+// A copy that was merged before can lose its message, although its code counts.
+func TestMessageThatNoCopyKeeps(t *testing.T) {
+	const ok, failed = 1, 2
+	span := func(end uint64, code byte, message string) trace.Encoded {
+		const spanIDField = 2
+		b := offline.AppendField(offline.AppendField(nil, traceIDField, []byte("0123456789abcdef")), spanIDField, []byte("01234567"))
+		b = binary.LittleEndian.AppendUint64(append(b, startField<<3|1), 1)
+		b = binary.LittleEndian.AppendUint64(append(b, endField<<3|1), end)
+		return trace.Encoded{Span: offline.AppendField(b, statusField, offline.AppendField([]byte{codeField << 3, code}, messageField, []byte(message)))}
+	}
+	earlier, _, err := trace.MergeCopies([]trace.Encoded{span(10, failed, "tmp"), span(30, failed, "")}, []int{0, 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := mergeCopies([]storedCopy{{place{0, 0}, earlier}, {place{1, 0}, span(20, ok, "fine")}})
+	if err != nil || !strings.Contains(m.Pieces, `{\"status_message\":\"\"}`) {
+		t.Errorf("the pieces are %s, %v; want an empty message", m.Pieces, err)
 	}
 }
 

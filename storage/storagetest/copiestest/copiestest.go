@@ -89,7 +89,7 @@ func merge(copies []sent) sent {
 	out.SetName(decide(copies, sent.Name))
 	out.TraceState().FromRaw(decide(copies, func(c sent) string { return c.TraceState().AsRaw() }))
 	out.Status().SetCode(decideNumber(copies, func(c sent) ptrace.StatusCode { return c.Status().Code() }))
-	out.Status().SetMessage(decide(copies, func(c sent) string { return c.Status().Message() }))
+	out.Status().SetMessage(statusMessage(copies, out.Status().Code()))
 	out.SetParentSpanID(winner(copies, func(c sent) string { return c.ParentSpanID().String() }).ParentSpanID())
 	out.scope.SetName(decide(copies, func(c sent) string { return c.scope.Name() }))
 	out.scope.SetVersion(decide(copies, func(c sent) string { return c.scope.Version() }))
@@ -104,6 +104,18 @@ func merge(copies []sent) sent {
 		l.CopyTo(out.Links().AppendEmpty())
 	}
 	return out
+}
+
+// statusMessage returns the message of the copies with a code, without those that another code has overruled.
+func statusMessage(copies []sent, code ptrace.StatusCode) string {
+	codeOf := func(c sent) ptrace.StatusCode { return c.Status().Code() }
+	return decide(copies, func(c sent) string {
+		overrules := func(other sent) bool { return decideNumber([]sent{c, other}, codeOf) != code }
+		if codeOf(c) != code || slices.ContainsFunc(copies, overrules) {
+			return ""
+		}
+		return c.Status().Message()
+	})
 }
 
 // winner returns the copy whose value counts: of those that have one, the last to end. Ties go to the longer value, and
