@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
@@ -113,14 +114,16 @@ func readNamespaces(ctx context.Context, q rollups.Source, t tenant.ID, whole ro
 			if n == nil {
 				continue
 			}
-			namespace, spans := cmp.Or(values...), s.Total().Calls
-			if namespace == "" {
-				spans = 0
-			} else if !slices.Contains(n.namespaces, namespace) {
-				n.namespaces = append(n.namespaces, namespace)
-			}
-			if spans >= most[n] && (n.Namespace == "" || spans > most[n]) {
-				n.Namespace, most[n] = namespace, spans
+			for _, namespace := range namespacesIn(cmp.Or(values...)) {
+				spans := s.Total().Calls
+				if namespace == "" {
+					spans = 0
+				} else if !slices.Contains(n.namespaces, namespace) {
+					n.namespaces = append(n.namespaces, namespace)
+				}
+				if spans >= most[n] && (n.Namespace == "" || spans > most[n]) {
+					n.Namespace, most[n] = namespace, spans
+				}
 			}
 		}
 		maps.DeleteFunc(unseen, func(_ traffic.Service, n *Node) bool {
@@ -130,4 +133,13 @@ func readNamespaces(ctx context.Context, q rollups.Source, t tenant.ID, whole ro
 		whole.To -= back
 	}
 	return nil
+}
+
+// namespacesIn returns the elements of a list as rollups write it, or else the value itself. A span has a list if its
+// copies disagree in their namespace (see trace.MergeCopies).
+func namespacesIn(value string) []string {
+	if strings.HasPrefix(value, "[") && strings.HasSuffix(value, "]") {
+		return strings.Split(value[1:len(value)-1], ",")
+	}
+	return []string{value}
 }
