@@ -112,7 +112,7 @@ func (o *ops) whyNoReads() string {
 	switch {
 	case len(queriers) == 0:
 		return "no querier is available"
-	case links.Faults&ring.NoQueriers != 0:
+	case links.LacksQueriers:
 		return "this process does not reach the queriers"
 	case links.HasLeft(ring.Frontend):
 		return withdrawal(links)

@@ -3,70 +3,95 @@ package health
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
+	"uuid"
 
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 )
 
 const (
-	// probeTimeout exceeds the default time after which the circuit breaker gives up.
-	probeTimeout = 5 * time.Second
-	// A bucket is probed when it has not answered for quietInDoubt if there is a reason for doubt, and otherwise for quiet.
+	// A bucket is read when it has not answered for quietInDoubt if there is a reason for doubt, and otherwise for quiet.
 	// That lets work move within a minute, and less than doubles the requests of an idle process.
 	quietInDoubt, quiet = 2 * time.Second, 40 * time.Second
+	// unwrittenInDoubt is quietInDoubt for writes, which cost more. Without doubt, only a failed write causes a probe.
+	unwrittenInDoubt = 10 * time.Second
+	// probeBytes exceeds a jumbo frame, because a path that drops large packets still passes small writes.
+	probeBytes = 16 << 10
 )
 
-// Bucket is a store that learns from its requests whether this process reaches it. A request can fail for reasons of its
-// own, so a failure only causes probes. The bucket is down if they fail, and no other request is answered meanwhile.
+// Bucket is a store that learns from its requests whether this process can read and write it.
 type Bucket struct {
 	backend.Store
-	opened   time.Time
-	answered atomic.Int64 // nanoseconds from opened until the last answer
-	failed   atomic.Bool  // a request has failed since the last probe began
-	down     atomic.Bool
+	reads  link // any answer counts for it
+	writes link
+	// probeKey names the object that probes write, so a process leaves at most one.
+	probeKey string
 }
 
 // Watch returns s as a Bucket. No cache may answer for s.
-func Watch(s backend.Store) *Bucket { return &Bucket{Store: s, opened: time.Now()} }
+func Watch(s backend.Store) *Bucket {
+	b := &Bucket{Store: s, probeKey: backend.ProbePrefix + uuid.New().String()}
+	b.reads.probe, b.writes.probe = b.probeRead, b.probeWrite
+	b.reads.noteAnswer()
+	b.writes.noteAnswer()
+	return b
+}
 
-// run probes the bucket until ctx ends. doubted reports whether there are signs of a fault other than failed requests.
-func (b *Bucket) run(ctx context.Context, doubted func() bool) {
+func (b *Bucket) isDown() bool { return b.reads.down.Load() || b.writes.down.Load() }
+
+// run probes the bucket until ctx ends, and writes to it only if mustWrite. doubted reports whether there are signs of
+// a fault other than failed requests.
+func (b *Bucket) run(ctx context.Context, mustWrite bool, doubted func() bool) {
 	for wait.Sleep(ctx, time.Second) {
-		answered := b.answered.Load()
-		silence := time.Since(b.opened) - time.Duration(answered)
-		if !b.failed.Swap(false) && !b.down.Load() && silence < quiet && (silence < quietInDoubt || !doubted()) {
-			continue
+		silence := b.reads.silence()
+		b.reads.check(ctx, silence >= quiet || silence >= quietInDoubt && doubted())
+		if mustWrite && !b.reads.down.Load() {
+			b.writes.check(ctx, b.writes.silence() >= unwrittenInDoubt && doubted())
 		}
-		// A pause of this process can fail one probe. Both can wait behind the requests of a busy process, whose answers
-		// count as well.
-		b.down.Store(!b.probe(ctx) && !b.probe(ctx) && b.answered.Load() == answered)
 	}
 }
 
-func (b *Bucket) probe(ctx context.Context) (answered bool) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
+func (b *Bucket) probeRead(ctx context.Context) bool {
 	_, _, err := b.Store.Read(ctx, backend.ClaimKey, "")
-	return b.noteAnswer(err)
+	return isAnswer(err)
 }
 
-// noteAnswer reports whether the outcome of a request shows that the bucket works, and records it if so.
-func (b *Bucket) noteAnswer(err error) bool {
-	if err != nil && !errors.Is(err, backend.ErrNotFound) && !errors.Is(err, backend.ErrNotModified) && !errors.Is(err, backend.ErrConflict) {
-		return false
+func (b *Bucket) probeWrite(ctx context.Context) bool {
+	err := b.Store.Put(ctx, b.probeKey, make([]byte, probeBytes))
+	if err == nil {
+		_ = b.Store.Delete(ctx, b.probeKey) // what is left is swept like the probes of the start
 	}
-	b.answered.Store(int64(time.Since(b.opened)))
-	return true
+	return isAnswer(err)
+}
+
+// isAnswer reports whether the outcome of a request shows that the bucket works.
+func isAnswer(err error) bool {
+	return err == nil || errors.Is(err, backend.ErrNotFound) || errors.Is(err, backend.ErrNotModified) || errors.Is(err, backend.ErrConflict)
+}
+
+func isFailure(err error) bool {
+	return !isAnswer(err) && !errors.Is(err, context.Canceled) && !errors.Is(err, backend.ErrNoConditions)
 }
 
 // note records the outcome of a request, and returns it.
 func (b *Bucket) note(err error) error {
-	if !b.noteAnswer(err) && !errors.Is(err, context.Canceled) && !errors.Is(err, backend.ErrNoConditions) {
-		b.failed.Store(true)
+	if isAnswer(err) {
+		b.reads.noteAnswer()
+	} else if isFailure(err) {
+		b.reads.failed.Store(true)
 	}
 	return err
+}
+
+// noteWrite is note for a write of some bytes.
+func (b *Bucket) noteWrite(bytes int, err error) error {
+	if err == nil && bytes >= probeBytes {
+		b.writes.noteAnswer()
+	} else if isFailure(err) {
+		b.writes.failed.Store(true)
+	}
+	return b.note(err)
 }
 
 // ReadRange implements backend.Store.
@@ -83,14 +108,41 @@ func (b *Bucket) Read(ctx context.Context, key string, known backend.Tag) ([]byt
 
 // Put implements backend.Store.
 func (b *Bucket) Put(ctx context.Context, key string, data []byte) error {
-	return b.note(b.Store.Put(ctx, key, data))
+	return b.noteWrite(len(data), b.Store.Put(ctx, key, data))
 }
 
 // Swap implements backend.Store.
 func (b *Bucket) Swap(ctx context.Context, key string, data []byte, old backend.Tag) (backend.Tag, error) {
 	tag, err := b.Store.Swap(ctx, key, data, old)
-	return tag, b.note(err)
+	return tag, b.noteWrite(len(data), err)
 }
+
+// Create implements backend.Store.
+func (b *Bucket) Create(ctx context.Context, key string) (backend.Writer, error) {
+	w, err := b.Store.Create(ctx, key)
+	if err != nil {
+		return nil, b.noteWrite(0, err)
+	}
+	return &upload{Writer: w, bucket: b}, nil
+}
+
+// upload is a write whose outcome its bucket notes.
+type upload struct {
+	backend.Writer
+	bucket *Bucket
+	bytes  int
+}
+
+func (u *upload) Write(data []byte) (int, error) {
+	n, err := u.Writer.Write(data)
+	u.bytes += n
+	if err != nil { // a success may only have filled a buffer
+		return n, u.bucket.noteWrite(u.bytes, err)
+	}
+	return n, nil
+}
+
+func (u *upload) Commit() error { return u.bucket.noteWrite(u.bytes, u.Writer.Commit()) }
 
 // Folders implements backend.Store.
 func (b *Bucket) Folders(ctx context.Context, prefix string) ([]string, error) {

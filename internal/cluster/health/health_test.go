@@ -31,19 +31,22 @@ type lab struct {
 	*testing.T
 	monitors map[string]*Monitor
 
-	mu       sync.Mutex
-	records  map[string]ring.Instance
-	noBucket map[string]bool // requests hang
-	noCalls  map[string]bool // its connections are broken, but it gossips
-	apart    map[string]bool // it neither connects nor gossips
-	forgets  bool            // the ring has forgotten the dead
-	requests int
-	moves    int // changes of Withdrawn
+	mu        sync.Mutex
+	records   map[string]ring.Instance
+	noBucket  map[string]bool // requests hang
+	noWrites  map[string]bool // its writes are denied
+	noCalls   map[string]bool // its connections are broken, but it gossips
+	noQueries map[string]bool // only its links between frontends and queriers are broken
+	apart     map[string]bool // it neither connects nor gossips
+	forgets   bool            // the ring has forgotten the dead
+	requests  int
+	moves     int // changes of Withdrawn
 }
 
 func inLab(t *testing.T, layout map[string]ring.Roles, test func(*lab)) {
 	testwait.Bubble(t, func(t *testing.T) {
-		l := &lab{T: t, monitors: map[string]*Monitor{}, records: map[string]ring.Instance{}, noBucket: map[string]bool{}, noCalls: map[string]bool{}, apart: map[string]bool{}}
+		l := &lab{T: t, monitors: map[string]*Monitor{}, records: map[string]ring.Instance{}, noBucket: map[string]bool{}, noWrites: map[string]bool{},
+			noCalls: map[string]bool{}, noQueries: map[string]bool{}, apart: map[string]bool{}}
 		for name, roles := range layout {
 			l.records[name] = ring.Instance{Name: name, Address: name, State: ring.Active, Roles: roles}
 		}
@@ -81,9 +84,12 @@ func (l *lab) set(of map[string]bool, to bool, names ...string) {
 func (l *lab) names() []string { return slices.Sorted(maps.Keys(l.monitors)) }
 
 func (l *lab) bucketOf(name string) *backendtest.Memory {
-	return &backendtest.Memory{Around: func(_, _ string, do func() error) error {
-		var down bool
-		l.change(func() { down = l.noBucket[name]; l.requests++ })
+	return &backendtest.Memory{Around: func(op, _ string, do func() error) error {
+		var down, denied bool
+		l.change(func() { down, denied = l.noBucket[name], l.noWrites[name]; l.requests++ })
+		if denied && slices.Contains([]string{"Put", "Swap", "Create"}, op) {
+			return errors.New("denied")
+		}
 		if down {
 			time.Sleep(2 * time.Second)
 			return errors.New("no answer")
@@ -119,7 +125,11 @@ func (l *lab) tell(name string, h ring.Health) {
 func (l *lab) broken(name string, to []string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(to), func(other string) bool { return other == name || !l.noCalls[name] && !l.noCalls[other] })
+	return slices.DeleteFunc(slices.Clone(to), func(other string) bool {
+		isQuery := l.records[name].Roles&ring.Frontend != 0 && l.records[other].Roles&ring.Querier != 0
+		isCut := l.noCalls[name] || l.noCalls[other] || isQuery && (l.noQueries[name] || l.noQueries[other])
+		return other == name || !isCut
+	})
 }
 
 // wantOwners lets time pass, and checks who gets the work of a role.
@@ -194,18 +204,18 @@ func TestBusyProcessKeepsTheBucket(t *testing.T) {
 		}})
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { b.run(ctx, func() bool { return true }) })
+		running.Go(func() { b.run(ctx, false, func() bool { return true }) })
 		defer running.Wait()
 		defer stop()
 		for range 20 {
 			time.Sleep(3500 * time.Millisecond)
 			_, _, _ = b.Read(ctx, "absent", "")
-			if b.down.Load() {
+			if b.isDown() {
 				t.Fatal("the bucket counts as down, although it answers")
 			}
 		}
 		time.Sleep(30 * time.Second)
-		if !b.down.Load() {
+		if !b.isDown() {
 			t.Error("the bucket counts as up, although it answers nothing")
 		}
 	})
@@ -365,4 +375,21 @@ func TestProbesOnlyFillSilence(t *testing.T) {
 			}
 		})
 	})
+}
+
+func TestFaultyQueriersAreBetterThanNone(t *testing.T) {
+	for _, tc := range []struct {
+		cut  []string
+		want string
+	}{{[]string{"q1"}, ""}, {[]string{"q1", "q2"}, "f1 f2"}, {[]string{"f1"}, "f1"}} {
+		inLab(t, split, func(l *lab) {
+			// q1 stays the only sound querier, because it still reaches the ingesters.
+			l.set(l.noBucket, true, "q2")
+			l.set(l.noQueries, true, tc.cut...)
+			time.Sleep(2 * time.Minute)
+			if got := l.those(func(m *Monitor) bool { return m.Status().LacksQueriers }); got != tc.want {
+				l.Errorf("with %v cut, %q lack queriers, want %q", tc.cut, got, tc.want)
+			}
+		})
+	}
 }

@@ -20,6 +20,9 @@ import (
 // of the process does not count.
 const strainRise, withdrawAt, maxStrain = 2, 30, 60
 
+// writers are the roles that cannot work without writing to the bucket.
+const writers = ring.Ingester | ring.Frontend | ring.Compactor
+
 // Options are the dependencies of a Monitor.
 type Options struct {
 	Roles ring.Roles
@@ -44,6 +47,8 @@ type Status struct {
 	ring.Health
 	// InMinority is set if the process does not reach a majority of the ring.
 	InMinority bool
+	// LacksQueriers is set if a frontend reaches no querier, or only faulty ones while another frontend does better.
+	LacksQueriers bool
 	// replaced has those of Withdrawn whose work others do. The last members of a role get its work all the same.
 	replaced ring.Roles
 }
@@ -89,7 +94,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	var probes sync.WaitGroup
 	defer probes.Wait()
 	if m.o.Bucket != nil {
-		probes.Go(func() { m.o.Bucket.run(ctx, m.doubtsBucket) })
+		probes.Go(func() { m.o.Bucket.run(ctx, m.o.Roles&writers != 0, m.doubtsBucket) })
 	}
 	for wait.Sleep(ctx, time.Second) {
 		m.publish(m.check())
@@ -107,14 +112,16 @@ func (m *Monitor) doubtsBucket() bool {
 
 func (m *Monitor) check() Status {
 	before, s := m.Status(), Status{Heeds: true}
-	if m.o.Bucket != nil && m.o.Bucket.down.Load() {
+	if m.o.Bucket != nil && m.o.Bucket.isDown() {
 		s.Faults = ring.NoBucket
 	}
 	if m.o.View == nil {
 		return s
 	}
 	v := m.o.View()
-	s.Faults |= m.peerFaults(v)
+	faults, broken := m.peerFaults(v)
+	s.Faults |= faults
+	s.LacksQueriers = faults&ring.NoQueriers != 0 && !m.mayUseFaultyQueriers(v, broken)
 	alive, all := count(v)
 	if !before.IsCutOff() || all > m.size {
 		m.size = all

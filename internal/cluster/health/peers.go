@@ -7,8 +7,9 @@ import (
 	"github.com/clewtrace/clew/internal/cluster/roster"
 )
 
-// peerFaults returns the faults of the links to the peers that the roles of this process need.
-func (m *Monitor) peerFaults(v *ring.View) (f ring.Faults) {
+// peerFaults returns the faults of the links to the peers that the roles of this process need, and the addresses
+// of those that it does not reach.
+func (m *Monitor) peerFaults(v *ring.View) (f ring.Faults, broken []string) {
 	matters := m.o.Roles.Hindrances()
 	var addresses []string
 	if matters&ring.NoIngesters != 0 {
@@ -23,7 +24,7 @@ func (m *Monitor) peerFaults(v *ring.View) (f ring.Faults) {
 			addresses = append(addresses, q.Address)
 		}
 	}
-	broken := m.o.Broken(addresses)
+	broken = m.o.Broken(addresses)
 
 	// Each span is in a quorum of zones, so answers are complete while fewer zones have a missing ingester.
 	zones := map[string]bool{}
@@ -35,10 +36,20 @@ func (m *Monitor) peerFaults(v *ring.View) (f ring.Faults) {
 	if len(zones) > m.o.Replicas/2 {
 		f |= ring.NoIngesters
 	}
-	if !slices.ContainsFunc(v.Sound(ring.Querier), func(q *ring.Instance) bool { return !slices.Contains(broken, q.Address) }) {
+	if !reachesAny(v.Sound(ring.Querier), broken) {
 		f |= ring.NoQueriers
 	}
-	return f & matters
+	return f & matters, broken
+}
+
+func reachesAny(members []*ring.Instance, broken []string) bool {
+	return slices.ContainsFunc(members, func(i *ring.Instance) bool { return !slices.Contains(broken, i.Address) })
+}
+
+// mayUseFaultyQueriers reports whether a frontend that reaches no sound querier can still answer as well as any other.
+func (m *Monitor) mayUseFaultyQueriers(v *ring.View, broken []string) bool {
+	doesBetter := func(i *ring.Instance) bool { return !m.isSelf(i) && i.Faults&ring.NoQueriers == 0 }
+	return reachesAny(v.With(ring.Querier), broken) && !slices.ContainsFunc(v.With(ring.Frontend), doesBetter)
 }
 
 // count returns how many members are alive, and how many should be.
