@@ -118,6 +118,9 @@ func (c *Client) race(ctx context.Context, s backend.Store, key string, old back
 	return tag, err
 }
 
+// isLeftBySwap reports whether Swap returns an error of a kind without having retried.
+func isLeftBySwap(k *Kind) bool { return !isTurnedAway(k) }
+
 // raceOnce runs one race. A failed write proves nothing unless the server reports that its condition
 // failed.
 func (c *Client) raceOnce(ctx context.Context, s backend.Store, key string, old backend.Tag) (backend.Tag, error) {
@@ -128,7 +131,7 @@ func (c *Client) raceOnce(ctx context.Context, s backend.Store, key string, old 
 	for w := range data {
 		data[w] = uuid.New().String()
 		wg.Go(func() {
-			errs[w] = c.Try(ctx, func() (err error) {
+			errs[w] = c.tryOnly(ctx, isLeftBySwap, func() (err error) {
 				tags[w], err = s.Swap(ctx, key, []byte(data[w]), old)
 				return err
 			})

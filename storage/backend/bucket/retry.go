@@ -50,17 +50,27 @@ func (c *Client) Try(ctx context.Context, do func() error) error {
 // throttled with status 503. That status gives no guarantee, and a proxy may send it too. So if throttled is
 // not nil, an earlier attempt may have been applied, and may be why the condition of the last one failed.
 func (c *Client) TryConditional(ctx context.Context, send func() error) (throttled, err error) {
-	var last error
-	err = c.Try(ctx, func() error {
-		if last = send(); last == nil {
-			return nil
+	err = c.tryOnly(ctx, isTurnedAway, func() error {
+		err := send()
+		if err != nil && c.kindOf(err) == Throttled {
+			throttled = err
 		}
-		if k := c.kindOf(last); k == Throttled {
-			throttled = last
-		} else if !k.Unprocessed {
+		return err
+	})
+	return throttled, err
+}
+
+// isTurnedAway reports whether TryConditional repeats a write after an error of a kind.
+func isTurnedAway(k *Kind) bool { return k == Throttled || k.Unprocessed }
+
+// tryOnly is Try for the errors of some kinds. It returns any other at once.
+func (c *Client) tryOnly(ctx context.Context, repeats func(*Kind) bool, do func() error) error {
+	var last error
+	err := c.Try(ctx, func() error {
+		if last = do(); last == nil || !repeats(c.kindOf(last)) {
 			return nil
 		}
 		return last
 	})
-	return throttled, cmp.Or(err, last)
+	return cmp.Or(err, last)
 }

@@ -1,12 +1,16 @@
 package bucket
 
 import (
+	"context"
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/clewtrace/clew/storage/backend"
 )
 
 // TestRetriesSpread fails a thousand clients at the same moment, on every attempt. Each backoff must stay
@@ -50,4 +54,49 @@ func TestRetriesSpread(t *testing.T) {
 			}
 		}
 	})
+}
+
+// failing is a Driver whose writes fail with the errors of a list, and then always with the last one.
+type failing struct {
+	Driver
+	kinds []*Kind
+	puts  atomic.Int64
+}
+
+func (*failing) String() string { return "the bucket" }
+
+func (*failing) Delete(context.Context, string) error { return nil }
+
+func (d *failing) Put(context.Context, string, []byte, *backend.Tag) (backend.Tag, error) {
+	return "", WithKind(errors.New("refused"), d.kinds[min(int(d.puts.Add(1)), len(d.kinds))-1])
+}
+
+func newFailing(t *testing.T, kinds ...*Kind) (*failing, *Store) {
+	d := &failing{kinds: kinds}
+	s, err := NewStore(d, newTestClient(t, DefaultConfig()), Keys{}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d, s
+}
+
+func TestThrottledSwapThatLosesIsAConflict(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, s := newFailing(t, Throttled, Condition)
+		if _, err := s.Swap(t.Context(), "root", nil, "1"); !errors.Is(err, backend.ErrConflict) {
+			t.Error(err)
+		}
+	})
+}
+
+func TestProbeKeepsToMaxAttempts(t *testing.T) {
+	for _, kind := range []*Kind{Throttled, Server} {
+		synctest.Test(t, func(t *testing.T) {
+			d, s := newFailing(t, kind)
+			err := s.Probe(t.Context())
+			if want := int64(2 * probes * DefaultConfig().MaxAttempts); err == nil || d.puts.Load() != want {
+				t.Errorf("%s: %v after %d writes, want %d", kind.Name, err, d.puts.Load(), want)
+			}
+		})
+	}
 }

@@ -2,7 +2,6 @@ package bucket
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +44,7 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 		if len(data) > MaxSwap {
 			return fmt.Errorf("%w: %d bytes, more than %d", ErrLarge, len(data), MaxSwap)
 		}
-		throttled, err := s.client.TryConditional(ctx, func() (err error) {
+		_, err := s.client.TryConditional(ctx, func() (err error) {
 			tag, err = s.putPaced(ctx, name, data, &old)
 			return err
 		})
@@ -55,7 +54,7 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 			return nil
 		}
 		if k := KindOf(err); k == Condition || k == Conflict || k == NotFound {
-			return cmp.Or(throttled, backend.ErrConflict) // the write may have conflicted with itself
+			return backend.ErrConflict
 		}
 		return err
 	})

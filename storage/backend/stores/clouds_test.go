@@ -148,8 +148,8 @@ func TestCloudSwapIsSentOnce(t *testing.T) {
 				refuse(412, "ConditionNotMet")(w, r)
 			}
 		})
-		if _, err := openMock(t, cfg).Swap(t.Context(), "root", []byte("x"), "1"); err == nil || errors.Is(err, backend.ErrConflict) || sent.Load() != 2 {
-			t.Errorf("%s, a write that may have conflicted with itself: %v after %d requests", kind, err, sent.Load())
+		if _, err := openMock(t, cfg).Swap(t.Context(), "root", []byte("x"), "1"); !errors.Is(err, backend.ErrConflict) || sent.Load() != 2 {
+			t.Errorf("%s, a throttled write that loses to a rival: %v after %d requests", kind, err, sent.Load())
 		}
 	}
 	var refused atomic.Int64
