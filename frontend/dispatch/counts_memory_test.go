@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -46,5 +47,39 @@ func TestCountsOfQueriersAreCharged(t *testing.T) {
 			t.Errorf("with %s: %v; %d bytes are held afterwards", budget, err, memory.Of(ctx).Held())
 		}
 		leave()
+	}
+}
+
+// lackingCounts is manyCounts without one block.
+type lackingCounts struct{ manyCounts }
+
+func (q lackingCounts) CountMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest, _ func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
+	count, err := q.manyCounts.CountMetrics(ctx, id, r, nil)
+	count.Completeness.Failed = []storage.FailedSource{storage.Failure("block", errors.New("the bucket does not answer"))}
+	return count, err
+}
+
+// A query that asks three queriers must fit the smallest budget that suffices with one.
+func TestDiscardedCountsAreNotCharged(t *testing.T) {
+	query, err := traceql.Parse("{ } | rate() by (span.k) | topk(1)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := func(budget setting.Bytes, workers ...dispatch.Worker) error {
+		cfg := config()
+		cfg.MaxShards = 1
+		d := dispatch.New(cfg, func() []dispatch.Worker { return workers }, dispatch.Options{Logger: slog.New(slog.DiscardHandler)})
+		ctx, leave := memory.NewForRequests(budget, "some.key", nil, nil).Request(t.Context())
+		defer leave()
+		_, err := d.QueryMetrics(ctx, tenant.Single, &traceql.MetricsRequest{Query: query, Start: 1000e9, End: 2000e9, Step: 1e9})
+		return err
+	}
+	lacking := func(name string) dispatch.Worker { return dispatch.Worker{Name: name, Querier: lackingCounts{}} }
+	budget := setting.Bytes(28 << 20)
+	for errors.As(run(budget, lacking("a")), new(*memory.FullError)) {
+		budget += 4 << 20
+	}
+	if err := run(budget, lacking("a"), lacking("b"), lacking("c")); err != nil {
+		t.Errorf("with %s: %v", budget, err)
 	}
 }

@@ -14,9 +14,8 @@ import (
 )
 
 // runJob runs one shard of a query on a querier. Jobs with the same route go to the same querier if
-// possible. first is false for a retry or a hedged request, when another querier may be running the job
-// too.
-func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, do func(ctx context.Context, q call.Runner, first bool) (A, error)) (out A, err error) {
+// possible.
+func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, do func(ctx context.Context, q call.Runner, try *attempt) (A, error)) (out A, err error) {
 	began := time.Now()
 	leave, err := d.queue.Enter(ctx, string(id))
 	if err != nil {
@@ -30,7 +29,19 @@ func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, d
 	if !a.start(ctx) {
 		return out, errNoQueriers
 	}
-	return a.wait(ctx)
+	r := a.wait(ctx)
+	if r.err == nil && r.accept != nil {
+		r.err = r.accept()
+	}
+	return r.answer, r.err
+}
+
+// attempt is one request for a job.
+type attempt struct {
+	// first is false for a retry or a hedged request, when another querier may be running the job too.
+	first bool
+	// accept may be set by the job. It is called only if the answer of this attempt is the one that is used.
+	accept func() error
 }
 
 // attempts tracks the requests to queriers for one shard.
@@ -38,15 +49,17 @@ type attempts[A any] struct {
 	dispatcher *Dispatcher
 	tenant     tenant.ID
 	route      route
-	do         func(ctx context.Context, q call.Runner, first bool) (A, error)
+	do         func(ctx context.Context, q call.Runner, try *attempt) (A, error)
 	tried      []string // by name
 	running    int
 	results    chan result[A]
 }
 
 type result[A any] struct {
+	attempt
 	answer A
 	err    error
+	failed int                    // sources, for any reason
 	lacks  []storage.FailedSource // see lacksOf
 }
 
@@ -63,12 +76,14 @@ func (a *attempts[A]) start(ctx context.Context, except ...string) bool {
 	a.tried = append(a.tried, w.Name)
 	a.running++
 	go func() {
-		var r result[A]
+		r := result[A]{attempt: attempt{first: first}}
 		r.answer, r.err = a.do(ctx, call.RunnerFunc(func(ctx context.Context, c call.Call) (any, error) {
 			answer, err := call.To(w.Querier).Run(ctx, c)
-			r.lacks = lacksOf(c.Kind, answer)
+			if sources := c.Kind.BasisOf(answer).Sources; sources != nil {
+				r.failed, r.lacks = len(sources.Failed), lacksOf(sources)
+			}
 			return answer, err
-		}), first)
+		}), &r.attempt)
 		a.dispatcher.done(w.Name)
 		a.results <- r
 	}()
@@ -77,7 +92,7 @@ func (a *attempts[A]) start(ctx context.Context, except ...string) bool {
 
 // wait returns the first result that no other querier could improve. It tries another querier if one is unavailable or
 // slow, or has not read everything.
-func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
+func (a *attempts[A]) wait(ctx context.Context) result[A] {
 	d := a.dispatcher
 	var slow <-chan time.Time
 	if d.cfg.HedgeAfter > 0 {
@@ -99,29 +114,29 @@ func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 				a.hedge(ctx)
 			}
 		case <-settle:
-			return best.answer, nil
+			return *best
 		case r := <-a.results:
 			a.running--
 			reason := "incomplete"
 			switch gone, isGone := errors.AsType[*querygrpc.Unavailable](r.err); {
 			case isGone && ctx.Err() != nil:
-				return out, context.Cause(ctx)
+				return result[A]{err: context.Cause(ctx)}
 			case isGone:
 				d.opts.Logger.Warn("a querier did not respond", "querier", gone.Querier, "err", gone.Err)
 				reason = "unavailable"
 			case r.err != nil && best != nil && !changesPlan(r.err): // such as a limit that only the whole answer exceeds
-				return best.answer, nil
+				return *best
+			case r.err == nil && best != nil && r.failed >= best.failed: // also if a limit has cut it short
+				isCommon = isCommon || len(r.lacks) >= len(best.lacks)
 			case r.err != nil || len(r.lacks) == 0 || best == nil && d.common.hasAll(a.tenant, r.lacks):
-				return r.answer, r.err
+				return r
 			case best == nil:
 				// The query must have time left to use what there is.
 				patience, cancel := memory.WithHalfTheTime(ctx)
 				defer cancel()
 				best, settle = &r, patience.Done()
-			case len(r.lacks) < len(best.lacks):
-				best, isCommon = &r, false
 			default:
-				isCommon = true
+				best, isCommon = &r, false
 			}
 			var faulty []string
 			if best != nil {
@@ -135,9 +150,9 @@ func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 				if isCommon {
 					d.common.add(a.tenant, best.lacks)
 				}
-				return best.answer, nil
+				return *best
 			default:
-				return out, &unansweredError{r.err}
+				return result[A]{err: &unansweredError{r.err}}
 			}
 		}
 	}

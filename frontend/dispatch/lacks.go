@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -16,12 +15,10 @@ import (
 
 // lacksOf returns the sources that a querier could not read and another one might. What the limits on time and memory
 // have left out does not count, because all queriers have those.
-func lacksOf(kind call.AnyKind, answer any) (lacks []storage.FailedSource) {
-	if sources := kind.BasisOf(answer).Sources; sources != nil {
-		for _, f := range sources.Failed {
-			if f.Kind == storage.FailureOther {
-				lacks = append(lacks, f)
-			}
+func lacksOf(sources *storage.Completeness) (lacks []storage.FailedSource) {
+	for _, f := range sources.Failed {
+		if f.Kind == storage.FailureOther {
+			lacks = append(lacks, f)
 		}
 	}
 	return lacks

@@ -37,6 +37,7 @@ func (q lacking) Services(ctx context.Context, _ tenant.ID) ([]string, storage.C
 
 func TestIncompleteAnswerDoesNotWin(t *testing.T) {
 	down, late := storage.Failure("block", errors.New("the bucket does not answer")), storage.Failure("block", storage.ErrNoTime)
+	full := storage.FailedSource{Name: "block", Kind: storage.FailureLimit}
 	lacks := func(f ...storage.FailedSource) lacking { return lacking{failed: f} }
 	const tenants = 30
 	for name, tc := range map[string]struct {
@@ -45,14 +46,16 @@ func TestIncompleteAnswerDoesNotWin(t *testing.T) {
 		winners           []string
 		mostRequests      int64 // per query
 	}{
-		"one is whole":                  {queriers: []lacking{lacks(down), {}, lacks(down)}, winners: []string{"1"}, mostRequests: 3},
-		"none is whole":                 {queriers: []lacking{lacks(down, down), lacks(down), lacks(down, down)}, winners: []string{"1"}, mostRequests: 3},
-		"the ring knows most faults":    {queriers: []lacking{lacks(down), lacks(down), lacks(down), lacks(down), {}}, faulty: []string{"0", "1", "2", "3"}, winners: []string{"4"}, mostRequests: 2},
-		"an outage costs no retries":    {queriers: []lacking{lacks(down), lacks(down)}, faulty: []string{"0", "1"}, winners: []string{"0", "1"}, mostRequests: 1},
-		"a limit costs no retries":      {queriers: []lacking{lacks(late), {}}, winners: []string{"0", "1"}, mostRequests: 1},
-		"one has withdrawn":             {queriers: []lacking{{}, {}}, withdrawn: []string{"0"}, winners: []string{"1"}, mostRequests: 1},
-		"only a withdrawn one is whole": {queriers: []lacking{{}, lacks(down)}, withdrawn: []string{"0"}, winners: []string{"0"}, mostRequests: 2},
-		"the other one hangs":           {queriers: []lacking{{hangs: true}, lacks(down)}, withdrawn: []string{"0"}, winners: []string{"1"}, mostRequests: 2},
+		"one is whole":                       {queriers: []lacking{lacks(down), {}, lacks(down)}, winners: []string{"1"}, mostRequests: 3},
+		"none is whole":                      {queriers: []lacking{lacks(down, down), lacks(down), lacks(down, down)}, winners: []string{"1"}, mostRequests: 3},
+		"the ring knows most faults":         {queriers: []lacking{lacks(down), lacks(down), lacks(down), lacks(down), {}}, faulty: []string{"0", "1", "2", "3"}, winners: []string{"4"}, mostRequests: 2},
+		"an outage costs no retries":         {queriers: []lacking{lacks(down), lacks(down)}, faulty: []string{"0", "1"}, winners: []string{"0", "1"}, mostRequests: 1},
+		"a limit costs no retries":           {queriers: []lacking{lacks(late), {}}, winners: []string{"0", "1"}, mostRequests: 1},
+		"a retry is cut short":               {queriers: []lacking{lacks(full, full), lacks(down)}, withdrawn: []string{"0"}, winners: []string{"1"}, mostRequests: 2},
+		"a retry is cut short, but has more": {queriers: []lacking{lacks(full), lacks(down, down)}, withdrawn: []string{"0"}, winners: []string{"0"}, mostRequests: 2},
+		"one has withdrawn":                  {queriers: []lacking{{}, {}}, withdrawn: []string{"0"}, winners: []string{"1"}, mostRequests: 1},
+		"only a withdrawn one is whole":      {queriers: []lacking{{}, lacks(down)}, withdrawn: []string{"0"}, winners: []string{"0"}, mostRequests: 2},
+		"the other one hangs":                {queriers: []lacking{{hangs: true}, lacks(down)}, withdrawn: []string{"0"}, winners: []string{"1"}, mostRequests: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -33,8 +33,8 @@ func (r *taskRun) ledRound(ctx context.Context) ([]reported, error) {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() (err error) {
 		defer task.HandOver(nil)
-		lead, err = runJob(ctx, r.d, r.id, to, func(ctx context.Context, q call.Runner, first bool) (reported, error) {
-			return r.ask(ctx, q, part{first: first}, task)
+		lead, err = runJob(ctx, r.d, r.id, to, func(ctx context.Context, q call.Runner, try *attempt) (reported, error) {
+			return r.ask(ctx, q, part{attempt: try}, task)
 		})
 		return err
 	})

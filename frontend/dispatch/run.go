@@ -37,7 +37,7 @@ func (d *Dispatcher) Run(ctx context.Context, c call.Call) (any, error) {
 // runWhole runs a call on a single querier, without interim answers.
 func (d *Dispatcher) runWhole(ctx context.Context, c call.Call, to route) (any, error) {
 	c.Progress = nil
-	return runJob(ctx, d, c.Tenant, to, func(ctx context.Context, q call.Runner, _ bool) (any, error) { return q.Run(ctx, c) })
+	return runJob(ctx, d, c.Tenant, to, func(ctx context.Context, q call.Runner, _ *attempt) (any, error) { return q.Run(ctx, c) })
 }
 
 // lookupShards is the number of ID ranges that trace lookups are routed by.
@@ -129,14 +129,19 @@ func (s *splitCall) runPart(ctx context.Context, q call.Runner, p part) (any, er
 		own.Progress = func(a any) { s.soFar.update(p.n, a) }
 	}
 	answer, err := q.Run(ctx, own)
-	if err == nil && s.Keep != nil {
-		err = s.Keep(ctx, answer)
-	}
 	if err != nil {
 		return nil, err
 	}
-	if streams && s.Interim != nil {
-		s.soFar.record(p.n, answer)
+	p.accept = func() error {
+		if s.Keep != nil {
+			if err := s.Keep(ctx, answer); err != nil {
+				return err
+			}
+		}
+		if streams && s.Interim != nil {
+			s.soFar.record(p.n, answer)
+		}
+		return nil
 	}
 	return answer, nil
 }

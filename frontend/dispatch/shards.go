@@ -65,9 +65,9 @@ func (d *Dispatcher) workOfScan(ctx context.Context, id tenant.ID, s call.Split)
 
 // part is the shard of a query that one querier runs.
 type part struct {
+	*attempt
 	n     int // the shard's index
 	shard storage.Shard
-	first bool // this is the first attempt for the shard
 	task  bool // a plan.Task says what the querier does
 }
 
@@ -90,8 +90,8 @@ func runParts[A any](ctx context.Context, d *Dispatcher, id tenant.ID, shards []
 			r.behind = behind
 		}
 		g.Go(func() (err error) {
-			out[n], err = runJob(ctx, d, id, r, func(ctx context.Context, q call.Runner, first bool) (A, error) {
-				return do(ctx, q, part{n: n, shard: s, first: first})
+			out[n], err = runJob(ctx, d, id, r, func(ctx context.Context, q call.Runner, try *attempt) (A, error) {
+				return do(ctx, q, part{attempt: try, n: n, shard: s})
 			})
 			fastest.Do(func() { timer = time.AfterFunc((behindFactor-1)*time.Since(began), func() { close(behind) }) })
 			return err
