@@ -66,3 +66,20 @@ func TestKMSWithoutKey(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+// Without an endpoint, Clew would use the dual-stack host, which a VPC endpoint or a firewall may not pass.
+func TestAmazonEndpointIsKept(t *testing.T) {
+	for host, region := range map[string]string{"s3.eu-west-1.amazonaws.com": "eu-west-1", "s3-eu-west-1.amazonaws.com": "eu-west-1", "s3.amazonaws.com": ""} {
+		got, err := Convert([]byte("storage: {trace: {backend: s3, s3: {bucket: traces, endpoint: " + host + "}}}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got.Settings["storage.s3.endpoint"].Text != "https://"+host || got.Settings["storage.s3.region"].Text != region {
+			t.Errorf("%s: got %+v", host, got.Settings)
+		}
+	}
+	got, err := Convert([]byte("storage: {trace: {backend: s3, s3: {bucket: my.traces, endpoint: s3-eu-west-1.amazonaws.com}}}"))
+	if err != nil || got.Settings["storage.s3.endpoint"].Text != "https://s3.eu-west-1.amazonaws.com" {
+		t.Errorf("a bucket with a dot: got %+v, %v", got, err)
+	}
+}

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// amazon matches the AWS endpoints that Clew derives from the region.
-var amazon = regexp.MustCompile(`^s3(?:[.-]([a-z]+(?:-[a-z]+)+-[0-9]+))?\.amazonaws\.com$`)
+// amazon matches the AWS endpoints that name a region.
+var amazon = regexp.MustCompile(`^s3[.-]([a-z]+(?:-[a-z]+)+-[0-9]+)\.amazonaws\.com$`)
 
 // storage converts the storage settings. Clew does not read Tempo's blocks, so it gets its own location
 // next to them.
@@ -98,15 +98,17 @@ func (c *converter) s3() {
 		"tls_ca_path": "ca_file", "sse.kms_key_id": "kms_key_id", "sse.encryption_key": "encryption_key",
 	})
 	endpoint := c.tempo[s3+"endpoint"]
-	switch m := amazon.FindStringSubmatch(endpoint); {
-	case endpoint == "":
-	case m == nil:
+	if amazon.MatchString(endpoint) && strings.Contains(c.tempo[s3+"bucket"], ".") {
+		endpoint = strings.Replace(endpoint, "s3-", "s3.", 1) // Clew refuses the older spelling for such a bucket
+	}
+	if endpoint != "" {
 		scheme := "https://"
 		if isTrue(c.tempo[s3+"insecure"]) {
 			scheme = "http://"
 		}
 		c.set("storage.s3.endpoint", s3+"endpoint", scheme+endpoint)
-	case m[1] != "" && c.tempo[s3+"region"] == "":
+	}
+	if m := amazon.FindStringSubmatch(endpoint); m != nil && c.tempo[s3+"region"] == "" {
 		c.set("storage.s3.region", s3+"endpoint", m[1])
 	}
 	switch lookup := c.tempo[s3+"bucket_lookup_type"]; {
