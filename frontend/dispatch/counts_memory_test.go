@@ -55,7 +55,7 @@ type lackingCounts struct{ manyCounts }
 
 func (q lackingCounts) CountMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest, _ func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
 	count, err := q.manyCounts.CountMetrics(ctx, id, r, nil)
-	count.Completeness.Failed = []storage.FailedSource{storage.Failure("block", errors.New("the bucket does not answer"))}
+	count.Failed = []storage.FailedSource{storage.Failure("block", errors.New("the bucket does not answer"))}
 	return count, err
 }
 

@@ -60,7 +60,7 @@ func (b *Bucket) probeRead(ctx context.Context) bool {
 func (b *Bucket) probeWrite(ctx context.Context) bool {
 	err := b.Store.Put(ctx, b.probeKey, make([]byte, probeBytes))
 	if err == nil {
-		_ = b.Store.Delete(ctx, b.probeKey) // what is left is swept like the probes of the start
+		_ = b.Delete(ctx, b.probeKey) // what is left is swept like the probes of the start
 	}
 	return isAnswer(err)
 }

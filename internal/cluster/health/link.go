@@ -35,7 +35,8 @@ func (l *link) check(ctx context.Context, isDue bool) {
 	// A pause of this process can fail one probe. Both can wait behind the requests of a busy process, whose answers
 	// count as well.
 	before := l.answered.Load()
-	l.down.Store(!l.try(ctx) && !l.try(ctx) && l.answered.Load() == before)
+	answered := l.try(ctx)
+	l.down.Store(!answered && !l.try(ctx) && l.answered.Load() == before)
 }
 
 // try sends one probe. A link that seems down may only be slow, so its probes get all the time that a request has, and
