@@ -83,6 +83,22 @@ func (s *span) awaits(o *span) bool {
 	return spans.Awaits(work(s), work(o), s.service == o.service)
 }
 
+// awaitedAmong returns those of the spans below a span that it has waited for. A server may end its span long after its answer.
+// If the caller has no span for the call, a server that got the same request therefore counts however long it took, unless
+// another service has answered that request in time.
+func (s *span) awaitedAmong(below []*span) []*span {
+	inTime := slices.DeleteFunc(slices.Clone(below), func(o *span) bool { return !s.awaits(o) })
+	return slices.DeleteFunc(below, func(o *span) bool {
+		if s.awaits(o) {
+			return false
+		}
+		isForwarded := o.serves() && o.service != s.service && (s.isProxy() || s.isNamedGateway() || isSamePath(s.path(), o.path()))
+		return !isForwarded || slices.ContainsFunc(inTime, func(first *span) bool {
+			return first.service != o.service && (first.operation == o.operation || isSamePath(first.path(), o.path()))
+		})
+	})
+}
+
 func isSuccess(o derived.Outcome) bool { return o == derived.OutcomeOK || o == derived.OutcomeUnknown }
 
 func (s *span) isProxy() bool {
@@ -158,7 +174,7 @@ func (c chooser) carriedBy(s *span) (next *span, isFinal bool) {
 	if at := slices.IndexFunc(below, isLayer); at >= 0 && !s.isProxy() {
 		return below[at], true
 	}
-	below = slices.DeleteFunc(below, func(o *span) bool { return !s.awaits(o) })
+	below = s.awaitedAmong(below)
 	next, isFinal = c.lastAnswer(below)
 	if next == nil || !s.passesOn(next, below) {
 		return nil, false
