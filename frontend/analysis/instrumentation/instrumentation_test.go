@@ -1,6 +1,7 @@
 package instrumentation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -167,6 +168,21 @@ var lostParents = repeat(7, func(s *site, at time.Duration) {
 	s.span(parent, "pay", client, ms, ms)
 })
 
+// passedOn has requests without a route, for each of which another service gets the same path, or else the given one.
+func passedOn(other string, hasRoute bool) func(*site) {
+	return repeat(4, func(s *site, at time.Duration) {
+		for _, path := range []string{"/cart", "/orders", "/users"} {
+			outer := s.span(nil, "pay", server, at, 9*ms, "name=handler", "http.request.method=GET", "url.path="+path)
+			path = cmp.Or(other, path)
+			served := attrs("name=GET", "http.request.method=GET", "url.path="+path)
+			if hasRoute {
+				served = append(served, "name=GET "+path, "http.route="+path)
+			}
+			s.span(outer, "shop", server, ms, 40*ms, served...)
+		}
+	})
+}
+
 // belowOneSpan has requests of a kind whose parent is still running.
 func belowOneSpan(kind ptrace.SpanKind) func(*site) {
 	return func(s *site) {
@@ -311,6 +327,9 @@ var scenes = []struct {
 	{"only the database is instrumented", repeat(12, func(s *site, at time.Duration) {
 		s.span(nil, "pay", client, at, ms, "db.system=sqlite")
 	}), "no-requests 12"},
+	{"a proxy's paths have routes behind it", passedOn("", true), ""},
+	{"they have none there either", passedOn("", false), "one-operation 12/12"},
+	{"only the callees of an application have routes", passedOn("/price", true), "one-operation 12/12"},
 	{"paths have no routes", paths("/cart", "/orders/7", "/orders/8", "/users"), "one-operation 20/20"},
 	{"they differ only by IDs", paths("/orders/7", "/orders/8", "/orders/9"), ""},
 	{"one route has many paths", repeat(20, func(s *site, at time.Duration) {

@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	tracerequest "github.com/clewtrace/clew/frontend/analysis/request"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -59,10 +60,43 @@ func (c *checker) checkRequests(ctx context.Context) error {
 			c.reportSampled(CountedTwice, doubled, all, in)
 		}
 	}
-	if unnamed := c.withoutRoutes(all); isMostOf(unnamed, all) {
+	unnamed := c.withoutRoutes(all)
+	if !isMostOf(unnamed, all) {
+		return nil
+	}
+	unnamed, err = c.exceptCarriers(ctx, unnamed, in)
+	if err == nil && isMostOf(unnamed, all) && !c.mayLackSpans() {
 		c.reportSampled(OneOperation, unnamed, all, in)
 	}
-	return nil
+	return err
+}
+
+// exceptCarriers leaves out the requests that a proxy has passed on to a service which names their route.
+func (c *checker) exceptCarriers(ctx context.Context, list []counted, in period) ([]counted, error) {
+	var ids []trace.ID
+	for _, r := range list {
+		ids = append(ids, r.trace)
+	}
+	whole := spans.Selection{
+		Query: "{ " + tracerequest.Condition + " } | select(" + tracerequest.Fields + ")", Within: in.TimeRange, Sample: spans.ByID(slices.Compact(ids)),
+		Page: sampledTraces, SpansOfTrace: sampledOfTrace,
+	}
+	_, err := c.reader().Each(ctx, &whole, func(_ context.Context, page *traceql.SearchAnswer) error {
+		for i := range page.Traces {
+			t := &page.Traces[i]
+			hops := spans.In(t)
+			chosen, ok := tracerequest.InMatches(hops, func(k int) derived.Outcome { return hops[k].Outcome() })
+			if !ok || chosen.IsUnnamed || chosen.Service == c.Service.Name {
+				continue
+			}
+			named := &hops[chosen.Span]
+			list = slices.DeleteFunc(list, func(r counted) bool {
+				return r.trace == t.ID && slices.ContainsFunc(hops, func(s spans.Span) bool { return s.ID == r.ID && s.Left < named.Left && named.Left < s.Right })
+			})
+		}
+		return nil
+	})
+	return list, err
 }
 
 func isMostOf(some, all []counted) bool { return float64(len(some)) >= nearlyAll*float64(len(all)) }
