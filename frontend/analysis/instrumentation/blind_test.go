@@ -46,6 +46,22 @@ func (s *site) query(parent *ptrace.Span, service string, attributes ...string) 
 	return s.span(parent, service, client, ms, 5*ms, append(attrs("name=SELECT"), attributes...)...)
 }
 
+// send adds a span of web that sends a message.
+func (s *site) send(at time.Duration) *ptrace.Span {
+	return s.span(nil, "web", producer, at, ms, "messaging.destination.name=mails")
+}
+
+// deliver adds a run of pay below its sender.
+func (s *site) deliver(sent *ptrace.Span, at time.Duration, more ...string) *ptrace.Span {
+	return s.span(sent, "pay", consumer, at, 50*ms, append(attrs("name=process mails", "messaging.destination.name=mails"), more...)...)
+}
+
+// resolve adds an operation of GraphQL whose name only its resolver has.
+func (s *site) resolve(at time.Duration, span, operation string) {
+	execution := s.span(s.serve(at, "POST /graphql", 200), "pay", internal, ms, 9*ms, "name="+span)
+	s.span(execution, "pay", internal, ms, ms, "name=cart", "graphql.path=cart", "graphql.operation.name="+operation)
+}
+
 func twelve(f func(s *site, at time.Duration)) func(*site) { return repeat(12, f) }
 
 func dismissing(entries ...string) traffic.Rules {
@@ -185,6 +201,46 @@ var blindSpots = []struct {
 		s.ctx = redact.NewContext(s.ctx, redact.Parse("mine"))
 	}), "hidden-failures 12", "job failed"},
 
+	{"a call fails beside its run", twelve(func(s *site, at time.Duration) {
+		sent := s.send(at)
+		s.deliver(sent, 9*ms)
+		s.call(sent, 10*ms, "mail", 503)
+	}), "hidden-failures 12", ""},
+	{"it fails after the run", twelve(func(s *site, at time.Duration) {
+		sent := s.send(at)
+		s.deliver(sent, 9*ms)
+		s.call(sent, 90*ms, "mail", 503)
+	}), "", ""},
+	{"a step beside the run counts as a request", twelve(func(s *site, at time.Duration) {
+		const isRemote = 0x300
+		sent := s.span(nil, "web", server, at, ms)
+		s.deliver(sent, 9*ms)
+		fail(s.span(sent, "pay", internal, 10*ms, ms, "name=send_mail")).SetFlags(isRemote)
+	}), "hidden-failures 12", "pay | process mails => repeat"},
+	{"a message runs again", twelve(func(s *site, at time.Duration) {
+		sent := s.send(at)
+		s.deliver(sent, 9*ms, "message_id=7")
+		s.deliver(sent, time.Second, "message_id=7")
+	}), "hidden-failures 12", ""},
+	{"its first run has failed", twelve(func(s *site, at time.Duration) {
+		sent := s.send(at)
+		fail(s.deliver(sent, 9*ms, "message_id=7"))
+		s.deliver(sent, time.Second, "message_id=7")
+	}), "", ""},
+	{"other messages and other subscribers run later", twelve(func(s *site, at time.Duration) {
+		sent := s.send(at)
+		s.deliver(sent, 9*ms, "message_id=7")
+		s.deliver(sent, 60*ms, "message_id=7")
+		s.deliver(sent, time.Second, "message_id=8")
+		s.deliver(sent, 2*time.Second, "message_id=7", "messaging.consumer.group.name=audit")
+		s.deliver(sent, 3*time.Second, "message_id=7", "service.instance.id=b")
+	}), "", ""},
+
+	{"only resolvers have the names of operations", twelve(func(s *site, at time.Duration) {
+		s.resolve(at, "GraphQL Operation", "Cart")
+		s.resolve(at, "GraphQL Operation", "Pay")
+	}), "unnamed-graphql 24", ""},
+	{"there is only one operation", twelve(func(s *site, at time.Duration) { s.resolve(at, "GraphQL Operation", "Cart") }), "", ""},
 	{"GraphQL has no spans", twelve(func(s *site, at time.Duration) { s.serve(at, "POST /graphql", 200) }), "unnamed-graphql 12", ""},
 	{"an unknown server has another path", twelve(func(s *site, at time.Duration) {
 		request := s.serve(at, "POST /api", 200)

@@ -28,6 +28,7 @@ const (
 	failedStep                     // a span that is no call has failed
 	failedCall                     // a call or the sending of a message has failed
 	exceptionEvent                 // a span has recorded an exception, and has not failed
+	rerun                          // the message of a run may have run again
 )
 
 // A strength says how well a sign shows that a request has failed. See Hidden.Counts.
@@ -102,15 +103,18 @@ type judged struct {
 	signs    map[trace.SpanID]sign
 	// successes has the spans that have succeeded without a sign, the latest start first.
 	successes []int
+	// runs has the requests of consumers by the ID of their parent.
+	runs map[string][]int
+	keys messageKeys
 }
 
 // hiddenIn returns the requests of a trace that have an unexplained failure, each with its best evidence. The trace must have
-// all spans of the service, with evidenceFields. It stops early if ctx ends.
-func hiddenIn(ctx context.Context, t *traceql.TraceMatch, p *traffic.Profile, signs map[trace.SpanID]sign) (found []Hidden) {
+// all spans of the service, with evidenceFields and the fields of keys. It stops early if ctx ends.
+func hiddenIn(ctx context.Context, t *traceql.TraceMatch, p *traffic.Profile, signs map[trace.SpanID]sign, keys messageKeys) (found []Hidden) {
 	if len(t.Spansets) != 1 || t.Spansets[0].Matched > len(t.Spansets[0].Spans) { // the explanation may be among the others
 		return nil
 	}
-	j := &judged{spans: spans.In(t), signs: signs}
+	j := &judged{spans: spans.In(t), signs: signs, keys: keys}
 	j.tree.LinkAncestors(j.spans)
 	for i := range j.spans {
 		s := &j.spans[i]
@@ -121,6 +125,7 @@ func hiddenIn(ctx context.Context, t *traceql.TraceMatch, p *traffic.Profile, si
 			j.successes = append(j.successes, i)
 		}
 	}
+	j.listRuns()
 	slices.SortFunc(j.successes, func(a, b int) int { return cmp.Compare(j.spans[b].Start, j.spans[a].Start) })
 	for i := 0; i < len(j.spans) && ctx.Err() == nil; i++ {
 		r, how := j.weigh(i)
@@ -157,6 +162,8 @@ func (j *judged) weigh(i int) (request int, _ strength) {
 			return r, weak
 		}
 		return r, none
+	case s == rerun && j.runsAgain(r):
+		return r, weak
 	case isFailure && j.isHandled(i, r, p), !isFailure && (i != r && j.isRetried(i) || j.hasOnlyRetries(i)):
 		return r, none
 	case i == r:
@@ -171,6 +178,9 @@ func (j *judged) requestOf(i int) int {
 		return spans.Work{Kind: s.Kind, Start: int64(s.Start), Duration: int64(s.End - s.Start)}
 	}
 	for at := i; at != spans.None; at = j.tree.Parent(at) {
+		if run := j.runBeside(at); run != spans.None && (!isOutgoing(&j.spans[at]) || j.outcomes[at] == derived.OutcomeFailed) {
+			return run
+		}
 		switch role := j.roles[at]; {
 		case role == derived.RoleRequest:
 			if at == i || spans.Awaits(work(&j.spans[at]), work(&j.spans[i]), true) {

@@ -80,7 +80,11 @@ type suspect struct {
 // time than Within.Start, which it returns.
 func (f *FailureSearch) Find(ctx context.Context) (found []Hidden, from uint64, _ error) {
 	own := traffic.And(f.Spans, visibleSpans(ctx))
-	queries, err := f.queries(ctx, own)
+	keys, err := f.messageKeys(ctx, own)
+	if err != nil {
+		return nil, 0, err
+	}
+	queries, err := f.queries(ctx, own, keys)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -97,13 +101,13 @@ func (f *FailureSearch) Find(ctx context.Context) (found []Hidden, from uint64, 
 		return nil, from, nil
 	}
 	whole := spans.Selection{
-		Query: "{ " + own + " } | select(" + evidenceFields + ")", Within: f.Within, Sample: spans.ByID(slices.Collect(maps.Keys(suspects))),
-		Page: sampledTraces, SpansOfTrace: maxSpansOfTrace,
+		Query: "{ " + own + " } | select(" + evidenceFields + ", " + keys.fields() + ")", Within: f.Within,
+		Sample: spans.ByID(slices.Collect(maps.Keys(suspects))), Page: sampledTraces, SpansOfTrace: maxSpansOfTrace,
 	}
 	_, err = f.Reader.Each(ctx, &whole, func(ctx context.Context, page *traceql.SearchAnswer) error {
 		for i := range page.Traces {
 			t := &page.Traces[i]
-			for _, h := range hiddenIn(ctx, t, f.Profile, suspects[t.ID].signs) {
+			for _, h := range hiddenIn(ctx, t, f.Profile, suspects[t.ID].signs, keys) {
 				h.Query, h.oneIn = queries[h.sign], suspects[t.ID].oneIn
 				if !isDismissed(f.Rules, f.Profile.Service.Name, HiddenFailures, h.Operation) {
 					found = append(found, h)
@@ -142,7 +146,7 @@ func (f *FailureSearch) addSuspects(ctx context.Context, to map[trace.ID]suspect
 }
 
 // queries returns the search for each sign that the service may have.
-func (f *FailureSearch) queries(ctx context.Context, own string) (map[sign]string, error) {
+func (f *FailureSearch) queries(ctx context.Context, own string, message messageKeys) (map[sign]string, error) {
 	keys, err := keysLike(ctx, f.Querier, f.Reader.Tenant, f.Within, own, func(key keyWords) bool { return clueOf(key) != noClue })
 	if err != nil {
 		return nil, err
@@ -175,6 +179,24 @@ func (f *FailureSearch) queries(ctx context.Context, own string) (map[sign]strin
 	}
 	if failures(true) > 0 {
 		queries[failedCall] = fmt.Sprintf(below, requests, traffic.Or(succeeded, f.Profile.Outcome(derived.OutcomeRefused)), own, f.Profile.Failed(), isOutgoing)
+	}
+	if !f.hasRuns() {
+		return queries, nil
+	}
+	runs := traffic.And(requests, "kind = consumer")
+	for s, kinds := range map[sign]string{failedStep: "kind = internal", failedCall: isOutgoing} {
+		// A step beside a run may count as a request of its own.
+		if queries[s] == "" && (s == failedCall || totals(f.Totals).sum(func(k *rollups.Key) bool { return traffic.ClassOf(k) == derived.ClassRoot }).Errors == 0) {
+			continue
+		}
+		beside := fmt.Sprintf("{ %s && %s } ~ { %s && %s && %s }", runs, succeeded, own, f.Profile.Failed(), kinds)
+		if queries[s] != "" {
+			beside = "(" + queries[s] + ") || (" + beside + ")"
+		}
+		queries[s] = beside
+	}
+	if len(message.id) > 0 {
+		queries[rerun] = fmt.Sprintf("{ %[1]s } ~ { %[1]s && %[2]s }", traffic.And(runs, anyKey(message.id, "!= nil")), succeeded)
 	}
 	return queries, nil
 }

@@ -7,9 +7,10 @@
 //	totals      counts the spans of each operation, to choose the searches for blind spots
 //	failures    searches for requests that count as successful although their spans show a failure
 //	evidence    judges the spans of one such trace
+//	runs        finds the signs that lie beside a consumer's span
 //	clues       knows the events and attributes that speak of a failure
 //	hidden      decides whether those requests get a notice, and finds the remedy
-//	graphql     finds GraphQL requests that are all one operation
+//	graphql     finds GraphQL requests that are all one operation, as graphql_names does if they have a span
 //	queues      finds consumers without a queue
 //	databases   finds statements without a host
 //	attributes  guesses from its key what an attribute holds
@@ -138,13 +139,15 @@ type Notice struct {
 
 	// names has the span names of Operations.
 	names []string
+	// seesFailures is set if GraphQL operations lack only their names.
+	seesFailures bool
 }
 
 // HidesFailuresOf reports whether a notice means that an operation or a span name has failures that Clew does not count. The
 // empty name stands for the whole service.
 func (n *Notice) HidesFailuresOf(name string) bool {
 	isNamed := name == "" || slices.Contains(n.Operations, name) || slices.Contains(n.names, name)
-	return isNamed && (n.Kind == HiddenFailures || n.Kind == UnnamedGraphQL)
+	return isNamed && (n.Kind == HiddenFailures || n.Kind == UnnamedGraphQL && !n.seesFailures)
 }
 
 // Example is an affected span.
@@ -179,9 +182,9 @@ type checker struct {
 // user's namespaces.
 func Check(ctx context.Context, q Querier, id tenant.ID, r Request) (*Answer, error) {
 	return runChecks(ctx, q, id, r,
-		(*checker).checkName, (*checker).checkRequests, (*checker).checkFailures, (*checker).checkGraphQL, (*checker).checkQueues,
-		(*checker).checkDatabases, (*checker).checkCallers, (*checker).checkCallees, (*checker).checkForwarding, (*checker).checkParents,
-		(*checker).checkModels, (*checker).checkVersion)
+		(*checker).checkName, (*checker).checkRequests, (*checker).checkFailures, (*checker).checkGraphQL, (*checker).checkGraphQLNames,
+		(*checker).checkQueues, (*checker).checkDatabases, (*checker).checkCallers, (*checker).checkCallees, (*checker).checkForwarding,
+		(*checker).checkParents, (*checker).checkModels, (*checker).checkVersion)
 }
 
 // CheckFailures is Check for only the notices that may hide failures, without their statements and entries.

@@ -46,10 +46,10 @@ var wordsOf = map[Kind]words{
 			"If the application handles these failures, dismiss the notice.",
 	},
 	UnnamedGraphQL: {
-		many: "GraphQL requests count as plain HTTP requests",
-		harm: "All queries and mutations are one operation. GraphQL answers 200 after an error too, so SLOs and alerts miss these failures.",
+		many: "GraphQL requests have no operation name",
+		harm: "All queries and mutations are one operation. If only their HTTP status counts, SLOs and alerts also miss failures, because GraphQL answers 200 after an error too.",
 		remedy: "Add the instrumentation for the GraphQL server. If it has spans of its own, give the span of the operation `" + semconv.GraphQLOperationType + "` and `" + semconv.GraphQLOperationName +
-			"`, and those of resolvers `" + semconv.GraphQLFieldPath + "`.",
+			"`, and those of resolvers `" + semconv.GraphQLFieldPath + "`. If only the resolvers have the operation's name, set it on the operation's span in your code, or name that span after it.",
 	},
 	UnnamedQueue: {
 		many:   "runs of a consumer name no queue",
