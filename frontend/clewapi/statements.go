@@ -104,6 +104,7 @@ func (a *api) statements(r *http.Request, t tenant.ID) (answerer, error) {
 			req.Namespaces.Add(cmp.Or(n.Peer, n.Name), *n.ServiceNamespace)
 		}
 	}
+	req.IsConsumed = slices.ContainsFunc(consumers, func(c servicemap.Neighbour) bool { return c.Now.Calls > 0 })
 	req.StagePeers = m.StagePeers()
 	req.Stages, err = a.readStages(ctx, t, in, rollups.Request{Services: req.StageCallers(in.Services), Percentiles: true}, &out.answer)
 	if err != nil {

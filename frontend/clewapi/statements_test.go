@@ -276,6 +276,25 @@ func TestLagOfQueue(t *testing.T) {
 	}
 }
 
+func TestMissingLagHasAReason(t *testing.T) {
+	l := newDependencyLab(t)
+	l.message(nil, "web", "send", "unlinked", 0)
+	l.message(nil, "worker", "process", "unlinked", time.Second)
+	l.message(nil, "worker", "process", "linked", time.Second, l.message(nil, "web", "send", "linked", 0))
+	l.message(nil, "web", "send", "idle", 0)
+	l.message(nil, "worker", "process", "idle", -5*time.Minute)
+	unsent := ptrace.NewSpan()
+	unsent.SetTraceID([16]byte{1})
+	unsent.SetSpanID([8]byte{1})
+	l.message(nil, "worker", "process", "lost", time.Second, &unsent)
+	l.push(true)
+	for queue, want := range map[string]string{"unlinked": "context propagation", "lost": "were not found", "linked": "", "idle": ""} {
+		if got := l.dependency(queue, "").Lag.Missing; !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", queue, got, want)
+		}
+	}
+}
+
 func TestLagOfJobs(t *testing.T) {
 	const s = time.Second
 	l := newDependencyLab(t)

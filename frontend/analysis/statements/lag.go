@@ -30,6 +30,8 @@ import (
 type Lag struct {
 	Now    Figures  `json:"now"`
 	Before *Figures `json:"before,omitempty"`
+	// Missing says why there is no lag although messages were consumed, and what to do.
+	Missing string `json:"missing,omitempty"`
 	// Skewed is the number of messages that were consumed before they were sent, by their clocks. Their lag
 	// counts as 0.
 	Skewed uint64 `json:"skewed,omitempty"`
@@ -132,6 +134,9 @@ func (f *finder) measureLag(ctx context.Context) error {
 		var skewed, held float64
 		if periods[i], skewed, held = d.measured(); i == 0 {
 			lag.Skewed, lag.Held, lag.OneIn = whole(skewed), whole(held), d.Reported()
+			if f.IsConsumed && len(periods[i]) == 0 && held == 0 && stopped == "" {
+				lag.Missing = d.whyUnmeasured()
+			}
 		}
 		if stopped != "" {
 			f.report("The lag covers only the newest messages: %s. Choose a shorter time range.", stopped)
@@ -140,6 +145,17 @@ func (f *finder) measureLag(ctx context.Context) error {
 	}
 	f.out.Lag = f.describeLag(lag, periods[0], periods[1])
 	return nil
+}
+
+// whyUnmeasured is the text of Lag.Missing.
+func (d *deliveries) whyUnmeasured() string {
+	if !slices.ContainsFunc(d.list, func(o delivery) bool { return o.named }) {
+		return "No consumer span has a producer span as its parent or as a link, so Clew cannot tell when the messages were sent. " +
+			"Turn on context propagation in the queue's library or its instrumentation, for producers and consumers, " +
+			"and check that the span that sends a message has the kind PRODUCER."
+	}
+	return "The spans that sent the messages were not found. Check that the producers export to this tenant, " +
+		"that a sampler keeps their spans, and that those name the same queue."
 }
 
 func storedCalls(edge *rollups.Series) float64 {

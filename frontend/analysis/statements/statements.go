@@ -38,6 +38,8 @@ type Request struct {
 	// Edges has the rollups of the service graph in both periods, with percentiles. They tell how many spans
 	// to expect, and which services consume a queue.
 	Edges []rollups.Series
+	// IsConsumed is set if the service graph has messages from the node in the current period.
+	IsConsumed bool
 	// StagePeers tells which stages belong to the node. Stages has the operations of StageCallers in the current
 	// period and in the previous one, grouped by traffic.ByOperation and traffic.StageFields, with percentiles.
 	StagePeers traffic.StagePeers

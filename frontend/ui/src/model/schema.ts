@@ -4039,6 +4039,8 @@ export interface components {
              */
             held?: number;
             lines?: components["schemas"]["StatementsLagLines"];
+            /** @description `missing` says why there is no lag although messages were consumed, and what to do. */
+            missing?: string;
             now: components["schemas"]["StatementsFigures"];
             /**
              * Format: double

@@ -25,7 +25,7 @@ export function LagPanel({ queue, time, lag, consumed }: { queue: GraphNode; tim
         <a class="next" href={alertHref({ of: 'dependency', name: queue.peer ?? queue.name, kind: 'queue' }, 'backlog')}>Create alert on a growing backlog</a>
       </div>
       {now.calls === 0 ? (
-        <p class="nothing">{consumed > 0 ? 'No consumer span leads to the span that sent its message. The lag needs that span as the parent or as a link.' : 'No messages were consumed in this time range.'}</p>
+        <p class="nothing">{lag.missing ?? (consumed > 0 ? 'The lag of no message was measured.' : 'No messages were consumed in this time range.')}</p>
       ) : (
         <div class="panels">
           {lines && <TimeChart label="Lag over time" start={lines.start} step={lines.step} format={formatSeconds}
