@@ -41,6 +41,7 @@ var elsewhere = map[string]string{
 	"docs/cluster.md":       "a cluster, and hosts by name: TestUp has one",
 	"docs/inspect.md":       "a store that no process runs on: the tests of cmd/clew inspect some",
 	"docs/release-check.md": "two versions of a service: TestCheckCommand has them",
+	"docs/frameworks.md":    "a program in Go: TestGo has one",
 	"docs/http-api.md":      "a query that takes long",
 	"docs/performance.md":   "a million spans and another host",
 }

@@ -195,6 +195,7 @@ var (
 	ofPayments  = provoked{"payments", "HTTP 503|", ""}
 	ofMails     = []provoked{{"worker", "the provider answered 503", ""}}
 	ofSignups   = []provoked{{"shop", "duplicate key", ""}}
+	ofPgSignups = []provoked{{"shop", "code: 23505", ""}} // the exception of Node's instrumentation has only the code
 	meshTimeout = provoked{"productpage", "HTTP 504|timed out (UT)", ""}
 	ofMesh      = []provoked{
 		{"productpage", "HTTP 503|circuit breaker", ""},
@@ -271,10 +272,10 @@ var provokedIn = map[string][]provoked{
 	"rq":               ofMails,
 
 	"gorm-otelsql":       ofSignups,
-	"knex-pg":            ofSignups,
-	"prisma-pg":          ofSignups,
+	"knex-pg":            ofPgSignups,
+	"prisma-pg":          ofPgSignups,
 	"sqlalchemy-psycopg": ofSignups,
-	"typeorm-pg":         ofSignups,
+	"typeorm-pg":         ofPgSignups,
 }
 
 // refusedIn has the exceptions by which the inner spans of some programs refuse a request, and the codes of calls that were

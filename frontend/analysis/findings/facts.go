@@ -341,6 +341,9 @@ func causeFacts(f *Finding) (facts []Fact) {
 	if slices.ContainsFunc(g.episodes(), func(e *linked) bool { return e.probesFail && e.node() == lead.node() }) {
 		add("probesFail", words.DependencyLabel(lead.node()))
 	}
+	if names := g.operationsOfResolvers(); len(names) > 0 {
+		add("graphQL", words.ListOf(names))
+	}
 	if s := g.timeout(); s != nil {
 		add("timeout", words.RoughDuration(float64(s.duration)/1e9))
 	}

@@ -81,6 +81,26 @@ func (g *group) newOperation() string {
 	})
 }
 
+// operationsOfResolvers returns the sorted names of the GraphQL operations that fail with the resolvers of a group.
+func (g *group) operationsOfResolvers() (names []string) {
+	for _, e := range g.episodes() {
+		if e.what() != Errors {
+			continue
+		}
+		for _, resolver := range those(g.sampleOf(e), func(s *span) bool { return s.decides && !s.isGraphQL }) {
+			above := resolver
+			for above != nil && !above.isGraphQL {
+				above = above.parent
+			}
+			if above != nil && above.service == resolver.service {
+				names = append(names, above.operation)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // nameOf returns the words for the calls of some episodes of one service and place.
 func (fl *fleet) nameOf(episodes ...*linked) naming {
 	lead := episodes[0]

@@ -126,7 +126,7 @@ func TestRoles(t *testing.T) {
 		"a GraphQL operation fails": {want: "errors graph own -5..", lost: 100, root: func(late bool, i int) *step {
 			return graphQL(internal("query Cart", 5).failing(late && i < 20, "no cart"))
 		}},
-		"only its resolver fails": {want: "errors graph own -5..", says: "query Cart", lost: 100, root: func(late bool, i int) *step {
+		"only its resolver fails": {want: "errors graph own -5..", says: "operations that fail include query Cart.", lost: 100, root: func(late bool, i int) *step {
 			resolver := internal("graphql.resolve cart", 5).with("graphql.field.path", "cart")
 			return graphQL(internal(pick(i < 30, "query Cart", "query Home"), 1, resolver.failing(late && i < 20, "no cart")))
 		}},

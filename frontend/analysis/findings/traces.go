@@ -75,6 +75,7 @@ type span struct {
 	errorType    string
 	// saysGivingUp is set if its error is a timeout or a cancellation.
 	saysGivingUp bool
+	isGraphQL    bool // an operation, and no resolver
 	// decides is set if its failure is that of its request, whatever the spans above it say, as in GraphQL or an RPC within HTTP.
 	decides bool
 	// carries is set for the spans above the request of the trace, and endsRequest for the one that gives it its outcome.
@@ -510,7 +511,8 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.isCallStage = fl.onlyCallStages[s.identity]
 	s.proxy = traits.Has(derived.Proxy) || class == derived.ClassProxy || s.service.Name != sender.Name
 	s.isOwnReply = s.isOwnReply && s.failed
-	s.decides = class == derived.ClassResolver || (class == derived.ClassGraphQL || s.isLayer) && s.role == derived.RoleRequest || s.isLayer && traits.Has(traffic.StandsIn)
+	s.isGraphQL = class == derived.ClassGraphQL
+	s.decides = class == derived.ClassResolver || (s.isGraphQL || s.isLayer) && s.role == derived.RoleRequest || s.isLayer && traits.Has(traffic.StandsIn)
 	if operation := fl.operation(s.identity); operation != nil {
 		s.decides = s.decides || operation.entry && !operation.wrapper && !rollups.IsIncoming(s.kind)
 	}

@@ -160,6 +160,7 @@ func originOf(causes *origin.Trace, read []spans.Span, from int) (last *FailureO
 	if from == origin.None {
 		from = causes.First()
 	}
+	from = failedResolver(causes, read, from)
 	message := ""
 	var unexplained []string
 	isLate := false // the path has passed the span that gave up, whose words say more than that a call was cancelled
@@ -181,6 +182,23 @@ func originOf(causes *origin.Trace, read []spans.Span, from int) (last *FailureO
 		last = &FailureOrigin{s.ID.String(), serviceOf(s), s.Name, shortened(message), unexplained}
 	}
 	return last
+}
+
+// failedResolver returns the first failed step of a GraphQL operation in which the failure of a span seems to begin without
+// any words, or else that span. A resolver may start after its parent has ended, or lie beside its operation.
+func failedResolver(causes *origin.Trace, read []spans.Span, from int) int {
+	last := causes.Origin(from)
+	if last == origin.None || causes.Spans[last].Words != "" || read[last].AsText("span:class") != string(derived.ClassGraphQL) {
+		return from
+	}
+	operation := &read[last]
+	for i := range read {
+		isWithin := read[i].Service == operation.Service && read[i].Start >= operation.Start && read[i].Start <= operation.End
+		if isWithin && causes.Spans[i].Outcome == derived.OutcomeFailed && causes.Spans[i].Words != "" {
+			return i
+		}
+	}
+	return from
 }
 
 func shortened(text string) string { return fmt.Sprintf("%.*s", maxText, text) }
