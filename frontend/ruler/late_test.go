@@ -211,6 +211,33 @@ func TestFailedEvaluationsAreRepeated(t *testing.T) {
 	})
 }
 
+// TestMadeUpEvaluationsRepeatNoAlert has a span that is still in the window when evaluations succeed again, and has left it
+// when the failed ones are made up for. Only they see the span of the other service.
+func TestMadeUpEvaluationsRepeatNoAlert(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", `groups: [{name: g, interval: 10s, rules: [{alert: A, range: 150s,
+  expr: '{ status = error } | count_over_time() by (resource.service.name) > 0'}]}]`)
+		r, _ := l.start(nil)
+		l.until(1)
+		l.spans.do(func() { l.spans.noSpans = true })
+		other := failed
+		other.service = "other"
+		l.calls(tenant.Single, 2, 3, 1, other)
+		l.until(4)
+		l.calls(tenant.Single, 4, 5, 1, failed)
+		l.until(6)
+		l.spans.do(func() { l.spans.noSpans = false })
+		l.wantFiring(7, "A")
+		l.wantFiring(20, "")
+		s, err := r.stateOf(t.Context(), tenant.Single)
+		must(t, err)
+		if len(s.History) != 2 {
+			t.Errorf("the history is %+v, want one alert for each service", s.History)
+		}
+	})
+}
+
 // withoutPast has lost a block with the spans before a minute.
 type withoutPast struct {
 	*spans

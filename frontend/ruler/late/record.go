@@ -24,6 +24,8 @@ type Record struct {
 	// Due are the evaluations to repeat, in order.
 	Due     []Range               `cbor:",omitempty"`
 	Refuted map[uint64]refutation `cbor:",omitempty"`
+	// Skipped are the evaluations that have failed or were left out, until nothing is due any more.
+	Skipped []Range `cbor:",omitempty"`
 	// Aged is the time of the last MarkAged, in seconds since the Unix epoch.
 	Aged int64 `cbor:",omitempty"`
 	// Error says why late spans could not be counted at the last attempt.
@@ -163,6 +165,7 @@ func (r Record) MarkSkipped(rule *Rule, t *Tally, at time.Time) *Record {
 	}
 	r.setFound(found)
 	r.Due = union(append(rule.affected(t.All(), skipped), r.Due...))
+	r.Skipped = union(append([]Range{skipped}, r.Skipped...))
 	r.Known.Last = skipped.Last
 	return &r
 }
@@ -176,6 +179,7 @@ func (r Record) Forget(before int64) *Record {
 	r.Known.First = before
 	r.Due = subtract(r.Due, old)
 	r.Unlearned = subtract(r.Unlearned, old)
+	r.Skipped = subtract(r.Skipped, old)
 	r.replace(old, nil)
 	return &r
 }
@@ -244,6 +248,7 @@ func (r Record) Enter(evaluations Range, results Results, now time.Time) *Record
 	}
 	r.replace(evaluations, with)
 	r.Unlearned = subtract(r.Unlearned, evaluations)
+	r.Skipped = subtract(r.Skipped, evaluations)
 	if evaluations.First <= r.Known.Last+1 {
 		r.Known.Last = max(r.Known.Last, evaluations.Last)
 	}
@@ -263,7 +268,7 @@ func (r Record) Revise(rule *Rule, evaluations Range, results Results, now time.
 			if r.Hushes(series, p.Value, now) || !r.isNews(rule, series, p) {
 				continue
 			}
-			if contains(lasting, p.Number) {
+			if contains(lasting, p.Number) && !r.hasFiredSince(rule, series, p.Number, lasting) {
 				news[series] = News{p, news[series].Length + rule.Step}
 			}
 			suspects = append(suspects, r.neighbours(rule, series, p.Number, evaluations)...)
@@ -272,7 +277,22 @@ func (r Record) Revise(rule *Rule, evaluations Range, results Results, now time.
 	if len(suspects) > 0 {
 		next.setDue(append(suspects, next.Due...))
 	}
+	if len(next.Due) == 0 {
+		next.Skipped = nil
+	}
 	return next, news
+}
+
+// hasFiredSince reports whether an evaluation was skipped, and is only an earlier part of an alert that later ones have
+// fired. runs are the lasting ones of the series, with the result of that evaluation.
+func (r *Record) hasFiredSince(rule *Rule, series uint64, n int64, runs []Range) bool {
+	if !contains(r.Skipped, n) {
+		return false
+	}
+	raised := slices.DeleteFunc(slices.Clone(r.Found[series]), func(s spell) bool { return s.Hushed })
+	return slices.ContainsFunc(raised.lasting(rule), func(fired Range) bool {
+		return n < fired.First && slices.ContainsFunc(runs, func(run Range) bool { return run.First <= n && fired.First <= run.Last })
+	})
 }
 
 // neighbours returns the other evaluations that may count the same span as one of some, whose result has changed. Each
