@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/minio/minio-go/v7"
 
@@ -77,6 +78,8 @@ func inspect(op string, r *http.Request, res *http.Response) (*bucket.Kind, erro
 		return nil, nil
 	case res.StatusCode == http.StatusOK && op == "get" && !bucket.Fits(r.Header.Get("Range"), res.ContentLength):
 		return nil, bucket.ErrWhole
+	case ok && op == "get" && res.Header.Get("ETag") == "" && strings.HasPrefix(res.Header.Get("Content-Type"), "text/html"):
+		return nil, fmt.Errorf("%w: %s", errForeign, res.Status)
 	case ok && (r.Method == http.MethodPost || r.Method == http.MethodGet && op != "get"), redirect, res.StatusCode == http.StatusNotFound:
 	default:
 		return nil, nil

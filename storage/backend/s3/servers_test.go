@@ -117,6 +117,8 @@ func TestProbeOfRefusedWrites(t *testing.T) {
 		says          string // empty: the bucket works without conditions
 	}{
 		"no conditions":      {"If-None-Match", 400, "NotImplemented", "", ""},
+		"invalid conditions": {"If-None-Match", 400, "InvalidArgument", "Conditional headers are not supported", ""},
+		"invalid otherwise":  {"If-None-Match", 400, "InvalidArgument", "This storage class is not supported", "storage class"},
 		"no If-Match":        {"If-Match", 501, "NotImplemented", "", ""},
 		"no other header":    {"Authorization", 501, "NotImplemented", "", "lacks a feature"},
 		"no tag matches":     {"If-Match", 412, "PreconditionFailed", "", "refuses writes whose condition holds"},
@@ -128,6 +130,17 @@ func TestProbeOfRefusedWrites(t *testing.T) {
 		if err == nil || errors.Is(err, backend.ErrNoConditions) != (c.says == "") || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestWebPageInPlaceOfAnObject(t *testing.T) {
+	s := (&oddServer{quirk: func(_ *oddServer, w http.ResponseWriter, _ *http.Request) bool {
+		w.Header().Set("Content-Type", "text/html")
+		fmt.Fprint(w, "<html>console</html>")
+		return true
+	}}).open(t)
+	if _, _, err := s.Read(t.Context(), "x", ""); err == nil || !strings.Contains(err.Error(), "not from an S3 server") || !strings.Contains(err.Error(), "storage.s3.endpoint") {
+		t.Errorf("got %v", err)
 	}
 }
 

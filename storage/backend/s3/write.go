@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"uuid"
 
 	"github.com/minio/minio-go/v7"
@@ -141,8 +142,22 @@ func conflict(err error) error {
 			return fmt.Errorf("%w: it is gone", backend.ErrConflict)
 		}
 	}
-	if answer.StatusCode == http.StatusNotImplemented || answer.Code == "NotImplemented" { // some send it with 400
+	if lacksConditions(answer) {
 		return fmt.Errorf("%w: %w", backend.ErrNoConditions, err)
 	}
 	return err
 }
+
+// lacksConditions reports whether the response to a conditional write says that the server does not have them. With
+// status 400, only the code or the message tells that from other faults of a request.
+func lacksConditions(answer minio.ErrorResponse) bool {
+	if answer.StatusCode == http.StatusNotImplemented || answer.Code == "NotImplemented" {
+		return true
+	}
+	return answer.StatusCode == http.StatusBadRequest && aboutConditions.MatchString(answer.Message) && aboutSupport.MatchString(answer.Message)
+}
+
+var (
+	aboutConditions = regexp.MustCompile(`(?i)conditional|if-(none-)?match`)
+	aboutSupport    = regexp.MustCompile(`(?i)(not |un)(supported|implemented)|not support`)
+)
