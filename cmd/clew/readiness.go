@@ -73,6 +73,9 @@ func (o *ops) readiness() (text string, ok bool) {
 		// Without the bucket, a frontend still answers queries.
 		ok = !links.HasLeft(ring.Frontend) || links.Faults&ring.NoQueriers == 0 || o.distributor != nil && o.whyNoWrites() == ""
 	}
+	if ok && links.IsRefused {
+		problem = joinProblems(problem, "the store answers, but cannot be used: see the log")
+	}
 	if !ok {
 		return "not ready: " + problem, false
 	}

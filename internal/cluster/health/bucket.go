@@ -3,11 +3,13 @@ package health
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 	"uuid"
 
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/bucket"
 )
 
 const (
@@ -27,6 +29,8 @@ type Bucket struct {
 	writes link
 	// probeKey names the object that probes write, so a process leaves at most one.
 	probeKey string
+	// refused is set if the last probe that failed had an error that waiting does not mend.
+	refused atomic.Bool
 }
 
 // Watch returns s as a Bucket. No cache may answer for s.
@@ -54,7 +58,7 @@ func (b *Bucket) run(ctx context.Context, mustWrite bool, doubted func() bool) {
 
 func (b *Bucket) probeRead(ctx context.Context) bool {
 	_, _, err := b.Store.Read(ctx, backend.ClaimKey, "")
-	return isAnswer(err)
+	return b.noteProbe(err)
 }
 
 func (b *Bucket) probeWrite(ctx context.Context) bool {
@@ -62,7 +66,17 @@ func (b *Bucket) probeWrite(ctx context.Context) bool {
 	if err == nil {
 		_ = b.Delete(ctx, b.probeKey) // what is left is swept like the probes of the start
 	}
-	return isAnswer(err)
+	return b.noteProbe(err)
+}
+
+// noteProbe records the outcome of a probe, and reports whether that is an answer.
+func (b *Bucket) noteProbe(err error) bool {
+	if isAnswer(err) {
+		return true
+	}
+	kind := bucket.KindOf(err)
+	b.refused.Store(!kind.Temporary && !kind.Expected)
+	return false
 }
 
 // isAnswer reports whether the outcome of a request shows that the bucket works.

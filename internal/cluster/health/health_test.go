@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/internal/cluster/ring"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/backend/bucket"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -312,6 +313,40 @@ func TestLastMemberOfARoleHasNotLeftIt(t *testing.T) {
 			l.Errorf("%s has left, although no other frontend is there", got)
 		}
 	})
+}
+
+func TestOutageTakesNoWithdrawnMemberOut(t *testing.T) {
+	inLab(t, small, func(l *lab) {
+		want := func(names string) {
+			l.Helper()
+			time.Sleep(2 * time.Minute)
+			if got := l.those(func(m *Monitor) bool { return m.Status().HasLeft(all) }); got != names {
+				l.Errorf("%q have left, want %q", got, names)
+			}
+		}
+		l.set(l.noBucket, true, "a")
+		want("a")
+		l.set(l.noBucket, true, "b", "c")
+		want("")
+		l.set(l.noBucket, false, "b", "c")
+		want("a")
+		l.wantMoves(1)
+	})
+}
+
+func TestRefusalIsNoOutage(t *testing.T) {
+	for kind, want := range map[*bucket.Kind]bool{bucket.Denied: true, bucket.Connection: false} {
+		testwait.Bubble(t, func(t *testing.T) {
+			store := &backendtest.Memory{Around: func(string, string, func() error) error { return bucket.WithKind(errors.New("no"), kind) }}
+			m := New(Options{Roles: all, Bucket: Watch(store)})
+			ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+			defer stop()
+			m.Run(ctx)
+			if s := m.Status(); s.Faults != ring.NoBucket || s.IsRefused != want {
+				t.Errorf("after errors of the kind %s, the status is %+v", kind.Name, s)
+			}
+		})
+	}
 }
 
 func TestRecoveringMemberStandsIn(t *testing.T) {

@@ -49,15 +49,22 @@ type Status struct {
 	InMinority bool
 	// LacksQueriers is set if a frontend reaches no querier, or only faulty ones while another frontend does better.
 	LacksQueriers bool
+	// IsRefused is set if the bucket answers, but with an error that waiting does not mend.
+	IsRefused bool
 	// replaced has those of Withdrawn whose work others do. The last members of a role get its work all the same.
 	replaced ring.Roles
+	// shared has those of Faults that a majority of the live members has.
+	shared ring.Faults
 }
 
 // IsCutOff reports whether the process reaches neither the bucket nor a majority of the ring.
 func (s Status) IsCutOff() bool { return s.InMinority && s.Faults&ring.NoBucket != 0 }
 
-// HasLeft reports whether others do the work of one of some roles for the process, which is still hindered in it.
-func (s Status) HasLeft(r ring.Roles) bool { return s.Faults&(s.replaced&r).Hindrances() != 0 }
+// HasLeft reports whether others do the work of one of some roles for the process, which is still hindered in it
+// by a fault that the majority does not have.
+func (s Status) HasLeft(r ring.Roles) bool {
+	return (s.Faults&^s.shared)&(s.replaced&r).Hindrances() != 0
+}
 
 // Monitor follows the health of a process. Its methods other than Run are safe for concurrent use.
 type Monitor struct {
@@ -114,6 +121,7 @@ func (m *Monitor) check() Status {
 	before, s := m.Status(), Status{Heeds: true}
 	if m.o.Bucket != nil && m.o.Bucket.isDown() {
 		s.Faults = ring.NoBucket
+		s.IsRefused = m.o.Bucket.refused.Load()
 	}
 	if m.o.View == nil {
 		return s
@@ -121,6 +129,7 @@ func (m *Monitor) check() Status {
 	v := m.o.View()
 	faults, broken := m.peerFaults(v)
 	s.Faults |= faults
+	s.shared = m.sharedFaults(v, s.Faults)
 	s.LacksQueriers = faults&ring.NoQueriers != 0 && !m.mayUseFaultyQueriers(v, broken)
 	alive, all := count(v)
 	if !before.IsCutOff() || all > m.size {
