@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/block/index"
 )
 
 // TestRebuildIndexWithRemovedRows uses a block whose index has rollups that data.parquet lacks.
@@ -20,8 +21,12 @@ func TestRebuildIndexWithRemovedRows(t *testing.T) {
 	if out, err := clew(t, "inspect", "block", folder); err != nil || !strings.Contains(out, "spans, which the rollups still count") {
 		t.Errorf("%v\n%s", err, out)
 	}
-	if out, err := clew(t, "inspect", "block", folder, "--rebuild-index", filepath.Join(dir, "whole")); err != nil {
-		t.Errorf("%v\n%s", err, out)
+	whole := filepath.Join(dir, "whole")
+	if _, err := clew(t, "inspect", "block", folder, "--rebuild-index", whole); err == nil || !strings.Contains(err.Error(), "written by another version") {
+		t.Errorf("a block that another table of dialects has counted: %v", err)
+	}
+	if x := decodedIndex(t, whole); x.Removed.Spans() == 0 {
+		t.Error("the new index lacks the removed spans")
 	}
 	if err := os.Remove(filepath.Join(folder, block.IndexObject)); err != nil {
 		t.Fatal(err)
@@ -30,11 +35,18 @@ func TestRebuildIndexWithRemovedRows(t *testing.T) {
 	if _, err := clew(t, "inspect", "block", folder, "--rebuild-index", name); !errors.Is(err, block.ErrRemovedLost) || !strings.Contains(err.Error(), name+" has everything else") {
 		t.Errorf("without the old index: %v", err)
 	}
-	index, err := os.ReadFile(name)
-	if err == nil {
-		_, err = block.DecodeIndex(index)
-	}
+	decodedIndex(t, name)
+}
+
+func decodedIndex(t *testing.T, name string) *index.Index {
+	t.Helper()
+	data, err := os.ReadFile(name)
 	if err != nil {
-		t.Error(err)
+		t.Fatal(err)
 	}
+	x, err := block.DecodeIndex(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return x
 }

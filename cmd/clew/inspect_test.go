@@ -101,16 +101,13 @@ func TestRebuildIndexOfEarlierFormat(t *testing.T) {
 
 func TestRebuildIndex(t *testing.T) {
 	dir := t.TempDir()
-	folder := filepath.Join(dir, "block")
-	if err := os.CopyFS(folder, os.DirFS(filepath.Join(filepath.Dir(keptBlock), "v7"))); err != nil {
-		t.Fatal(err)
-	}
+	folder, _ := costlyBlock(t, "")
 	was, err := os.ReadFile(filepath.Join(folder, "index"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	damaged := bytes.Clone(was)
-	damaged[len(was)-1] ^= 1 // not in the rollups of removed spans, which cannot be rebuilt
+	damaged[len(was)-1] ^= 1
 	if err := os.WriteFile(filepath.Join(folder, "index"), damaged, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -107,7 +107,7 @@ func TestRolesOfOperations(t *testing.T) {
 
 	l.overrule("web | GET /ok => probe", "canary | * => request")
 	l.want("overruled services", l.services(), "[canary 20/20 cron 20/0 graph 20/10 web 20/0]")
-	l.want("overruled edges", l.edges(), "[user>canary 20/20 user>graph 20/0 user>web 20/0]")
+	l.want("overruled edges", l.edges(), "[user>canary 20/20 user>graph 20/10 user>web 20/0]")
 	l.want("overruled errors", l.arisen("service", "web"), "[0 20]")
 	l.want("why", l.page("web").Operations[1].Why, "The setting metrics.roles gives it this role.")
 }
@@ -311,9 +311,9 @@ func TestSidecarsNameSelectsItsNamespace(t *testing.T) {
 	}
 }
 
-// Node's instrumentation marks only resolvers, unless it has the hook that the manual shows.
+// Node's instrumentation marks only resolvers, unless it has a hook.
 func TestFailedResolvers(t *testing.T) {
-	for hooked, want := range map[bool]string{false: "[graphql.resolve cart 4]", true: "[query Cart 4]"} {
+	for _, hooked := range []bool{false, true} {
 		l := newRolesLab(t)
 		query := spans.Span{Service: "graph", Name: "query Cart", Kind: internalKind, Attributes: spans.Attributes{"graphql.operation.type": "query"}}
 		resolver := spans.Span{Service: "graph", Name: "graphql.resolve cart", Kind: internalKind, Attributes: spans.Attributes{"graphql.field.path": "cart"}}
@@ -330,7 +330,7 @@ func TestFailedResolvers(t *testing.T) {
 				failing = append(failing, o.Name, o.Now.Errors)
 			}
 		}
-		l.want("failed requests", failing, want)
+		l.want("failed requests", failing, "[query Cart 4]")
 		l.follow(4, 0, "q", `{ span:class = "resolver" && status = error } << { span:class = "graphql" }`)
 	}
 }

@@ -124,10 +124,9 @@ func (f EdgeFilter) virtual(g graph) string {
 	} else if f.Client != "" {
 		caller = n.named(f.Client, naming.PeerService)
 	}
-	isQueueOrStore := n.has(naming.Template, naming.Destination, naming.MessagingSystem, naming.Database, naming.DatabaseSystem)
 	return allOf(f.failed(), anyOf(
 		allOf(inService("", f.Server), g.isServer(), isRoot, caller),
-		allOf(inService("", f.Client), g.orUnreached(f.Server, allOf("kind = client", not(isQueueOrStore), n.namesExternal(f.Server))))))
+		allOf(inService("", f.Client), g.orUnreached(f.Server, allOf("kind = client", not(n.isQueueOrStore()), n.namesExternal(f.Server))))))
 }
 
 func (f EdgeFilter) messaging(g graph) string {

@@ -67,8 +67,8 @@ func (g graph) namesCalled(n rollups.Node) string {
 	case rollups.Database, rollups.Cache:
 		return allOf("kind = client", own.isStore(n.Kind), not(own.isMessaging()), own.namesDatabase(n.Name))
 	}
-	calls := allOf("kind = client", not(own.isMessaging()), not(own.isDatabase()), own.namesExternal(n.Name),
-		not(nested(anyOf(parent.isDatabase(), parent.isMessaging(), parent.namesExternal("")))))
+	calls := allOf("kind = client", not(own.isQueueOrStore()), own.namesExternal(n.Name),
+		not(nested(anyOf(parent.isQueueOrStore(), parent.namesExternal("")))))
 	if g.parentIsClient == "" { // Naming looks at single spans, so it cannot ask for children either
 		return calls
 	}

@@ -207,6 +207,11 @@ func (scope spanNames) isMessaging() string {
 	return anyOf(scope.has(naming.Template, naming.Destination), allOf(scope.has(naming.MessagingSystem), not(scope.has(naming.DatabaseSystem))))
 }
 
+// isQueueOrStore is a shorter form of isMessaging or isDatabase.
+func (scope spanNames) isQueueOrStore() string {
+	return scope.has(naming.Template, naming.Destination, naming.MessagingSystem, naming.Database, naming.DatabaseSystem)
+}
+
 // namesQueue knows a queue that a dialect has named only in the span itself. Its consumers all have that name too.
 func (scope spanNames) namesQueue(name string) string {
 	if scope != ownSpan {
