@@ -1,1 +1,0 @@
-import{go as e}from"./index-CFvJreSZ.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};
