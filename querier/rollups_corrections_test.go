@@ -3,6 +3,8 @@ package querier_test
 import (
 	"context"
 	"encoding/hex"
+	"fmt"
+	"hash/fnv"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -16,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
@@ -128,13 +131,30 @@ func callsBetweenBlocks(t *testing.T) *fleet {
 	return f
 }
 
-// notedVersion2 holds the corrections of callsBetweenBlocks, as 0.6.0 has stored them under names without CopiesRule. Any
-// change of their names or counts needs a new format version.
+// releasedDialects is the ID of the dialects of 0.6.0.
+const releasedDialects = 2
+
+// dialectsShift returns how much a digest of rules has changed with the dialects since 0.6.0. format has the text that is
+// hashed, with a verb for their ID.
+func dialectsShift(format string) uint64 {
+	digest := func(dialects int) uint64 {
+		h := fnv.New64a()
+		fmt.Fprintf(h, format, dialects)
+		return h.Sum64()
+	}
+	return digest(dialect.Current().ID()) - digest(releasedDialects)
+}
+
+// sinceRelease is all that may have changed the digest of a correction since 0.6.0.
+var sinceRelease = corrections.CopiesRule + dialectsShift(fmt.Sprintf("1/1/%d/%d/%%d", rollups.OutcomeGraph, rollups.OutcomeFacts))
+
+// notedVersion2 holds the corrections of callsBetweenBlocks, as 0.6.0 has stored them under names without sinceRelease. Any
+// other change of their names or counts needs a new format version.
 var notedVersion2 = notes{
-	{Block: ulid.ULID{15: 1}, Kind: "links2", Digest: 0x923ebe2c84860416 + corrections.CopiesRule}: nil,
-	{Block: ulid.ULID{15: 2}, Kind: "links2", Digest: 0x923ebe2c84860416 + corrections.CopiesRule}: nil,
-	{Block: ulid.ULID{15: 3}, Kind: "links2", Digest: 0x923ebe2c84860416 + corrections.CopiesRule}: fromHex("1f000000000000f03f00000000000473686f7000046d61696c000000000000000f9ce8850e020000000500d00ffe0200"),
-	{Block: ulid.ULID{15: 3}, Kind: "split2", Digest: 0xbc306efd3e3b5f04 + corrections.CopiesRule}: fromHex("30000000000000f03f00000000000473686f70000977617265686f757365000c7669727475616c5f6e6f646500000000082398e8850e010000000901ffa7d6b907c50f010102010000000901ffa7d6b907c50f0101" +
+	{Block: ulid.ULID{15: 1}, Kind: "links2", Digest: 0x923ebe2c84860416 + sinceRelease}: nil,
+	{Block: ulid.ULID{15: 2}, Kind: "links2", Digest: 0x923ebe2c84860416 + sinceRelease}: nil,
+	{Block: ulid.ULID{15: 3}, Kind: "links2", Digest: 0x923ebe2c84860416 + sinceRelease}: fromHex("1f000000000000f03f00000000000473686f7000046d61696c000000000000000f9ce8850e020000000500d00ffe0200"),
+	{Block: ulid.ULID{15: 3}, Kind: "split2", Digest: 0xbc306efd3e3b5f04 + sinceRelease}: fromHex("30000000000000f03f00000000000473686f70000977617265686f757365000c7669727475616c5f6e6f646500000000082398e8850e010000000901ffa7d6b907c50f010102010000000901ffa7d6b907c50f0101" +
 		"20000000000000f03f00000000000473686f70000573746f636b00000000000000139ce8850e04000000090080d0acf30ec50f0401"),
 }
 

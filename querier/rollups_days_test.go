@@ -339,7 +339,8 @@ func TestDamagedDays(t *testing.T) {
 
 var keepDays = flag.Bool("keep-days", false, "write the fixture of a new version of the summaries of days")
 
-// TestKeptDays checks the names and the bytes of version 1, as 0.6.0 has written them. Any change of them needs new kinds.
+// TestKeptDays checks the names and the bytes of version 1, as 0.6.0 has written them. Unless the dialects cause it,
+// any change of them needs new kinds.
 // The operations of 0.6.0 count differing copies twice, so they must no longer be found.
 func TestKeptDays(t *testing.T) {
 	f, from := steadyDays(t, 2, 3)
@@ -348,11 +349,16 @@ func TestKeptDays(t *testing.T) {
 		if !isDay(n) {
 			continue
 		}
-		file := filepath.Join(dir, filepath.Base(n.Key(tenant.Single)))
+		stored, subject := n, rollups.Edges
 		if n.Kind == corrections.DayOperations {
-			former := n
+			subject = rollups.Operations
+		}
+		stored.Digest -= dialectsShift(fmt.Sprintf("4.%%d/1/1/%d/%d", rollups.OutcomeGraph, subject))
+		file := filepath.Join(dir, filepath.Base(stored.Key(tenant.Single)))
+		if n.Kind == corrections.DayOperations {
+			former := stored
 			former.Digest -= corrections.CopiesRule
-			if _, err := os.Stat(filepath.Join(dir, filepath.Base(former.Key(tenant.Single)))); err != nil || former == n {
+			if _, err := os.Stat(filepath.Join(dir, filepath.Base(former.Key(tenant.Single)))); err != nil || former == stored {
 				t.Errorf("the name of 0.6.0 is not %v: %v", former, err)
 			}
 		}

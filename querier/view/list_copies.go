@@ -10,6 +10,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/querier/dedup"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -80,9 +81,31 @@ func (s *Set) prepareValues(ctx context.Context, sources []int32) error {
 		return err
 	}
 	for _, i := range compared {
-		s.prepared[i] = prepared{duplicates: s.differingRows(i)}
+		repeated, err := s.repeatsOfOutdated(ctx, i)
+		if err != nil {
+			return err
+		}
+		s.prepared[i] = prepared{duplicates: append(s.differingRows(i), repeated...)}
 	}
 	return nil
+}
+
+// repeatsOfOutdated returns the duplicates of a source in traces with outdated rows. A row that equals an outdated one is
+// no differing copy, although the merged span may overrule it.
+func (s *Set) repeatsOfOutdated(ctx context.Context, source int32) (rows []dedup.Found, err error) {
+	for _, d := range s.duplicates.All()[source] {
+		found, err := s.AnyOutdated(ctx, []int32{d.Earlier.Source})
+		if err != nil {
+			return nil, err
+		}
+		if !found {
+			continue
+		}
+		if d.Copies = d.InTraces(s.HasOutdated); d.Len() > 0 {
+			rows = append(rows, d)
+		}
+	}
+	return rows, nil
 }
 
 // blockID is the same for the parts of one block, and different for all other sources.
@@ -105,7 +128,8 @@ func (v View) namesIncludeCopies() bool {
 			return true
 		}
 	}
-	return false
+	parts := v.set.comparedIn[v.set.blockOf(v.Source)]
+	return slices.ContainsFunc(parts, func(i int32) bool { return len(v.set.prepared[i].duplicates) > 0 })
 }
 
 // PrepareValues begins a pass over Values, and prepares all of its views.

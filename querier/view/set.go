@@ -109,7 +109,7 @@ func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer fu
 // Begin starts a pass over some sources, and forgets what an earlier pass has decided. A span that
 // several of these sources have counts in the earliest.
 func (s *Set) Begin(unit Unit, sources []int32) {
-	s.unit, s.pass, s.compared = unit, sources, sources
+	s.unit, s.pass, s.compared, s.comparedIn = unit, sources, sources, nil
 	if unit == Values {
 		s.compareForLists(sources)
 	} else {

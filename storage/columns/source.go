@@ -105,19 +105,19 @@ func (p *Part) Locate(_ context.Context, ids []trace.ID) ([]storage.Location, er
 	return out, nil
 }
 
-// Operations implements storage.Source. Each part reports the operations of the whole Set, because the
-// other part is not queried if it has no spans.
+// Operations implements storage.Source.
 func (p *Part) Operations(ctx context.Context, add func(service, name string, kind uint8)) error {
 	var s *Set
-	if err := p.s.readSettled(ctx, func() { s = p.s.freezeLocked() }); err != nil {
+	var own storage.Bitmap
+	if err := p.s.readSettled(ctx, func() { s, own = p.s.freezeLocked(), p.tracesLocked() }); err != nil {
 		return err
 	}
 	counted := storage.FullBitmap(s.NumOps())
-	if s.replaced != nil { // only copies that do not count may have an operation
+	if s.replaced != nil || own != nil { // only rows that do not count here may have an operation
 		clear(counted)
 		for r := range s.nrows {
-			if !s.replaced.has(r) {
-				counted.Set(int(s.Row(r).Op))
+			if row := s.Row(r); !s.replaced.has(r) && (own == nil || own.Has(int(row.Trace))) {
+				counted.Set(int(row.Op))
 			}
 		}
 	}
@@ -126,6 +126,21 @@ func (p *Part) Operations(ctx context.Context, add func(service, name string, ki
 		add(op.Service, op.Name, uint8(op.Kind))
 	}
 	return nil
+}
+
+// tracesLocked returns the traces of the part, or nil if it has all of the Set.
+func (p *Part) tracesLocked() storage.Bitmap {
+	s := p.s
+	if !p.outOfWindow && !s.bounds[1].any {
+		return nil
+	}
+	own := storage.NewBitmap(s.traces.n)
+	for t := range s.traces.n {
+		if p.has(s.traces.at(uint32(t))) {
+			own.Set(t)
+		}
+	}
+	return own
 }
 
 // Services calls add for the service of each resource that has spans. It is much faster than Operations if

@@ -97,6 +97,11 @@ func (c *Copies) bytes() int {
 	return 24*len(c.traces) + 4*len(c.spans) + 16*len(c.tooLarge) + differingBytes*len(c.differing)
 }
 
+// InTraces returns the duplicates in the traces for whose hashes keep is true.
+func (c *Copies) InTraces(keep func(hash uint64) bool) *Copies {
+	return &Copies{traces: slices.DeleteFunc(slices.Clone(c.traces), func(t copied) bool { return !keep(t.hash) }), spans: c.spans}
+}
+
 // Len returns the number of traces with duplicates.
 func (c *Copies) Len() int {
 	if c == nil {
