@@ -2,8 +2,10 @@ package querier_test
 
 import (
 	"context"
+	"encoding/binary"
 	"flag"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -339,6 +341,15 @@ func TestDamagedDays(t *testing.T) {
 
 var keepDays = flag.Bool("keep-days", false, "write the fixture of a new version of the summaries of days")
 
+// renamedDay returns a summary with the checksum that it has under another digest.
+func renamedDay(summary []byte, digest uint64) []byte {
+	const at = days.HeadBytes - 4
+	covered := append(binary.LittleEndian.AppendUint64(nil, digest), summary[:at]...)
+	out := slices.Clone(summary)
+	binary.LittleEndian.PutUint32(out[at:], crc32.Checksum(covered, crc32.MakeTable(crc32.Castagnoli)))
+	return out
+}
+
 // TestKeptDays checks the names and the bytes of version 1, as 0.6.0 has written them. Unless the dialects cause it,
 // any change of them needs new kinds.
 // The operations of 0.6.0 count differing copies twice, so they must no longer be found.
@@ -364,13 +375,16 @@ func TestKeptDays(t *testing.T) {
 		}
 		if *keepDays {
 			os.MkdirAll(dir, 0o755)
-			os.WriteFile(file, made, 0o644)
+			os.WriteFile(file, renamedDay(made, stored.Digest), 0o644)
 		}
 		kept, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.blocks.notes[n] = kept
+		if _, err := days.ParseHead(stored.Digest, kept[:days.HeadBytes]); err != nil {
+			t.Fatal(err)
+		}
+		f.blocks.notes[n] = renamedDay(kept, n.Digest)
 	}
 	for _, req := range []rollups.Request{
 		{Step: 60}, {Step: 60, Durations: true}, {Step: 60, Durations: true, By: rollups.ByName}, {Step: 60, Percentiles: true, Services: []string{"service-1"}},

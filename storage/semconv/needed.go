@@ -29,8 +29,10 @@ var needed = []struct {
 		ErrorType, ExceptionType, ExceptionMessage, ExceptionStack, CodeFunction, CodeFile, OldCodeNamespace, OldCodeFunction, OldCodeFile,
 		OpenTracingErrorKind, OpenTracingErrorObject,
 	}}},
-	{ForPeers, []Fact{DBSystem, RPCSystem, MessagingSystem, PeerService, Callee, CalledHost, CalledPort, ServedHost, ServedPort, Component}},
-	{ForCalls, []Fact{HTTPMethod, URL, Path, Target, UserAgent, ResendCount, Procedure, MessageID}},
+	{ForPeers, []Fact{DBSystem, RPCSystem, MessagingSystem, PeerService, Callee, CalledHost, CalledPort, ServedHost, ServedPort, Component, {DestinationName}}},
+	{ForCalls, []Fact{HTTPMethod, URL, Path, Target, UserAgent, ResendCount, Procedure, MessageID, {
+		OldJobID, GraphQLOperationType, GraphQLOperationName, GraphQLFieldPath,
+	}}},
 	{ForPlaces, []Fact{{
 		ServiceName, ServiceNamespace, ServiceVersion, Environment, OldEnvironment, ImageName, ImageTag, ImageTags, CloudRegion, CloudZone,
 		K8sCluster, K8sNamespace, K8sDeployment, K8sReplicaSet, K8sPod, K8sNode, HostName, HostID, ServiceInstance,

@@ -408,7 +408,7 @@ func markRequest(all []span, list []spans.Span) {
 	if !ok {
 		return
 	}
-	all[c.Ended].endsRequest = true
+	all[c.Ended].endsRequest = !c.Code.IsServerError() // a carrier passes such a status on, so its own says what the client got
 	for s := all[c.Span].parent; s != nil; s = s.parent {
 		s.carries = true
 	}

@@ -16,7 +16,7 @@ import (
 
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block/spanjson"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -133,27 +133,27 @@ func fieldsOf(e trace.Encoded) map[string]any {
 	trace.EachOccurrence(e.Span, statusField, func(b []byte) { status = append(status, b...) })
 	trace.EachOccurrence(e.Span, attributesField, func(b []byte) { attributes = offline.AppendField(attributes, 1, b) })
 	const mapValue = 6
-	resource, scope := decode(spanjson.AppendResource(nil, e.Resource)).(map[string]any), decode(spanjson.AppendScope(nil, e.Scope)).(map[string]any)
+	resource, scope := decode(block.AppendJSONResource(nil, e.Resource)).(map[string]any), decode(block.AppendJSONScope(nil, e.Scope)).(map[string]any)
 	return map[string]any{
 		"name":             string(lastField(e.Span, nameField).Data),
 		"duration_ns":      lastField(e.Span, endField).Val,
 		"status_code":      uint32(lastField(status, codeField).Val),
 		"status_message":   string(lastField(status, messageField).Data),
 		"weight":           string(lastField(e.Span, traceStateField).Data),
-		"attributes":       decode(spanjson.AppendValue(nil, offline.AppendField(nil, mapValue, attributes))),
+		"attributes":       decode(block.AppendJSONValue(nil, offline.AppendField(nil, mapValue, attributes))),
 		"resource":         resource["attributes"],
 		"scope_name":       scope["name"],
 		"scope_version":    scope["version"],
 		"scope_attributes": scope["attributes"],
-		"events":           decode(spanjson.AppendEvents(nil, e.Span, lastField(e.Span, startField).Val)),
-		"links":            decode(spanjson.AppendLinks(nil, e.Span)),
+		"events":           decode(block.AppendJSONEvents(nil, e.Span, lastField(e.Span, startField).Val)),
+		"links":            decode(block.AppendJSONLinks(nil, e.Span)),
 	}
 }
 
 func decode(text []byte) (v any) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	_ = d.Decode(&v) // spanjson writes only valid JSON
+	_ = d.Decode(&v) // package block writes only valid JSON
 	return v
 }
 
