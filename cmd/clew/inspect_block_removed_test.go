@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/block/index"
 )
 
 // TestRebuildIndexWithRemovedRows uses a block whose index has rollups that data.parquet lacks.
@@ -25,7 +24,7 @@ func TestRebuildIndexWithRemovedRows(t *testing.T) {
 	if _, err := clew(t, "inspect", "block", folder, "--rebuild-index", whole); err == nil || !strings.Contains(err.Error(), "written by another version") {
 		t.Errorf("a block that another table of dialects has counted: %v", err)
 	}
-	if x := decodedIndex(t, whole); x.Removed.Spans() == 0 {
+	if !hasRemovedSpans(t, whole) {
 		t.Error("the new index lacks the removed spans")
 	}
 	if err := os.Remove(filepath.Join(folder, block.IndexObject)); err != nil {
@@ -35,10 +34,12 @@ func TestRebuildIndexWithRemovedRows(t *testing.T) {
 	if _, err := clew(t, "inspect", "block", folder, "--rebuild-index", name); !errors.Is(err, block.ErrRemovedLost) || !strings.Contains(err.Error(), name+" has everything else") {
 		t.Errorf("without the old index: %v", err)
 	}
-	decodedIndex(t, name)
+	if hasRemovedSpans(t, name) {
+		t.Error("an index has removed spans that only the old one knew")
+	}
 }
 
-func decodedIndex(t *testing.T, name string) *index.Index {
+func hasRemovedSpans(t *testing.T, name string) bool {
 	t.Helper()
 	data, err := os.ReadFile(name)
 	if err != nil {
@@ -48,5 +49,5 @@ func decodedIndex(t *testing.T, name string) *index.Index {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return x
+	return x.Removed.Spans() > 0
 }
