@@ -195,7 +195,7 @@ var (
 	ofPayments  = provoked{"payments", "HTTP 503|", ""}
 	ofMails     = []provoked{{"worker", "the provider answered 503", ""}}
 	ofSignups   = []provoked{{"shop", "duplicate key", ""}}
-	ofPgSignups = []provoked{{"shop", "code: 23505", ""}} // the exception of Node's instrumentation has only the code
+	ofPgSignups = []provoked{{"shop", "PostgreSQL error of type", ""}} // Node's instrumentation leaves the cause out of the exception
 	meshTimeout = provoked{"productpage", "HTTP 504|timed out (UT)", ""}
 	ofMesh      = []provoked{
 		{"productpage", "HTTP 503|circuit breaker", ""},

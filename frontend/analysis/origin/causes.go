@@ -45,6 +45,8 @@ func (t *Trace) passesOn(i, child int) bool {
 		return isOwn || failure.IsUnusual || failure.Outcome == derived.OutcomeRefused
 	case t.wentWrong(i):
 		return true
+	case s.CallsStore && t.Spans[child].CallsStore: // an ORM may leave the status to its driver
+		return true
 	case s.Kind == ptrace.SpanKindClient: // some get no status, whatever the answer is
 		answer := &t.Spans[child]
 		return answer.Service != s.Service && (answer.Outcome == derived.OutcomeFailed || answer.Outcome == derived.OutcomeRefused)
