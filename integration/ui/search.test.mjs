@@ -328,7 +328,8 @@ describe('links', () => {
     await page.goto(`${f.clew.ui}/search?traceID=${first.traceId}`);
     await onlyRows(first.traceId);
     assert.equal((await page.locator('.trace-spans').innerText()).replace(/\D/g, ''), String(first.spanCount));
-    assert.equal(await page.locator('.trace-headline').innerText().then((t) => t.replace(/\s+/g, ' ').startsWith(first.rootServiceName)), true);
+    const [service] = await f.clew.requestOf(first);
+    assert.equal(await page.locator('.trace-headline .trace-root').innerText(), service);
   });
 
   test('everything works below a path', async () => {

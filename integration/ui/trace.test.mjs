@@ -11,7 +11,7 @@ describe('timeline', () => {
   test('shows what the trace is', async () => {
     await f.open(`/trace/${f.shop.traceId}`);
     await f.rows().first().waitFor();
-    assert.equal((await f.page.locator('.trace-head h1').innerText()).replace(/\s+/g, ' '), `${f.shop.rootServiceName} ${f.shop.rootOperationName}`);
+    assert.equal((await f.page.locator('.trace-head h1').innerText()).replace(/\s+/g, ' '), (await f.clew.requestOf(f.shop)).join(' '));
     const facts = Object.fromEntries(await f.page.locator('.facts > div').evaluateAll((els) => els.map((e) => [e.querySelector('dt').textContent, e.querySelector('dd').textContent])));
     assert.deepEqual([facts.Spans, facts.Services, facts.Errors], [f.shop.spanCount, f.shop.services.length, f.shop.errorSpanCount].map(String));
     assert.match(await f.page.title(), /· Clew$/);

@@ -95,6 +95,15 @@ function running(binary, dir, child, ended, doors) {
       const res = await fetch(`http://${doors.ui}/api/v3/trace-summaries?${q}`);
       return (await res.json()).summaries;
     },
+    /** Returns the service and the name of a trace's request. In `clew load`, the proxy edge only passes it on. */
+    async requestOf({ traceId, rootServiceName, rootOperationName }) {
+      const res = await fetch(`http://${doors.ui}/api/traces/${traceId}`);
+      const { spans, processes } = (await res.json()).data[0];
+      const serviceOf = (span) => processes[span.processID].serviceName;
+      const ofProxy = new Set(spans.filter((s) => serviceOf(s) === 'edge').map((s) => s.spanID));
+      const served = spans.find((s) => !ofProxy.has(s.spanID) && s.references?.some((r) => r.refType === 'CHILD_OF' && ofProxy.has(r.spanID)));
+      return served ? [serviceOf(served), served.operationName] : [rootServiceName, rootOperationName];
+    },
     async stop() {
       child.kill('SIGTERM');
       await ended;
