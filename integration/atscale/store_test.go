@@ -172,7 +172,7 @@ func (d *driver) Stat(ctx context.Context, name string) (out backend.Object, err
 	return out, err
 }
 
-func (d *driver) Put(ctx context.Context, name string, data []byte, old *backend.Tag) (tag backend.Tag, err error) {
+func (d *driver) Put(ctx context.Context, name string, data []byte, c *bucket.Conditional) (tag backend.Tag, err error) {
 	err = d.request(ctx, name, func(t *traffic) error {
 		t.WrittenBytes += int64(len(data))
 		var current backend.Tag
@@ -183,7 +183,7 @@ func (d *driver) Put(ctx context.Context, name string, data []byte, old *backend
 			}
 			current = o.tag
 		}
-		if old != nil && *old != current {
+		if c != nil && c.Old != current {
 			t.Lost++
 			return errCondition
 		}
@@ -194,6 +194,12 @@ func (d *driver) Put(ctx context.Context, name string, data []byte, old *backend
 		return nil
 	})
 	return tag, err
+}
+
+// Version returns no mark, because this driver answers every write.
+func (d *driver) Version(ctx context.Context, name string) (bucket.Version, error) {
+	c, err := d.Get(ctx, name, 0, 0, "")
+	return bucket.Version{Tag: c.Tag}, err
 }
 
 func (d *driver) Upload(ctx context.Context, name string, from io.Reader) error {

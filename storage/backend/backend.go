@@ -15,7 +15,7 @@ var (
 	// ErrNotModified reports that an object still has the tag that the caller passed.
 	ErrNotModified = errors.New("not modified")
 	// ErrConflict reports that the object did not have the tag that Swap expected. An earlier attempt of
-	// the same call may have been applied.
+	// the same call may have been applied, and then replaced by another writer.
 	ErrConflict = errors.New("the object has changed since it was read")
 	// ErrNoConditions reports a store that ignores the condition of Swap.
 	ErrNoConditions = errors.New("the store does not support conditional writes")
@@ -63,8 +63,9 @@ type Store interface {
 	// it creates the object if none exists. data is at most 5 MiB.
 	//
 	// After any error other than ErrNoConditions the outcome is unknown: read the object to find out. Swap
-	// repeats only a write that was throttled or not processed. Do not delete objects that Swap writes, because
-	// some servers accept the old tag of a deleted object and recreate it.
+	// repeats only a write that was throttled or not processed, or whose connection broke while the object kept its
+	// tag. Do not delete objects that Swap writes, because some servers accept the old tag of a deleted object
+	// and recreate it.
 	Swap(ctx context.Context, key string, data []byte, old Tag) (Tag, error)
 	// Delete deletes objects. A missing object is not an error.
 	Delete(ctx context.Context, keys ...string) error

@@ -64,7 +64,7 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*bucket.Store, 
 	}
 	opts := &service.ClientOptions{
 		Transport: &http.Client{Transport: client.Observe(client.Transport, bucket.Protocol{Operation: operation, Inspect: inspect})},
-		Retry:     policy.RetryOptions{MaxRetries: -1}, // a conditional write must not be sent twice
+		Retry:     policy.RetryOptions{MaxRetries: -1}, // a conditional write must not be repeated blindly
 		Telemetry: policy.TelemetryOptions{ApplicationID: "clew"},
 
 		PerCallPolicies: []policy.Policy{PinVersion}}
@@ -135,18 +135,27 @@ func (d *driver) Stat(ctx context.Context, name string) (backend.Object, error) 
 	return backend.Object{Size: valueOf(res.ContentLength), Modified: valueOf(res.LastModified)}, classified(err)
 }
 
-func (d *driver) Put(ctx context.Context, name string, data []byte, old *backend.Tag) (backend.Tag, error) {
-	sum, condition := md5.Sum(data), &blob.ModifiedAccessConditions{}
-	switch {
-	case old == nil:
-	case *old == "":
-		condition.IfNoneMatch = new(azcore.ETagAny)
-	default:
-		condition.IfMatch = etagOf(*old)
+// writeMarker is the metadata key of bucket.Conditional.Mark, spelled as the SDK returns it.
+const writeMarker = "Clewupload"
+
+func (d *driver) Put(ctx context.Context, name string, data []byte, c *bucket.Conditional) (backend.Tag, error) {
+	sum := md5.Sum(data)
+	opts := &blockblob.UploadOptions{TransactionalValidation: blob.TransferValidationTypeMD5(sum[:])}
+	if c != nil {
+		condition := &blob.ModifiedAccessConditions{IfNoneMatch: new(azcore.ETagAny)}
+		if c.Old != "" {
+			condition = &blob.ModifiedAccessConditions{IfMatch: etagOf(c.Old)}
+		}
+		opts.AccessConditions = &blob.AccessConditions{ModifiedAccessConditions: condition}
+		opts.Metadata = map[string]*string{writeMarker: &c.Mark}
 	}
-	res, err := d.blob(name).Upload(ctx, streaming.NopCloser(bytes.NewReader(data)), &blockblob.UploadOptions{
-		TransactionalValidation: blob.TransferValidationTypeMD5(sum[:]), AccessConditions: &blob.AccessConditions{ModifiedAccessConditions: condition}})
+	res, err := d.blob(name).Upload(ctx, streaming.NopCloser(bytes.NewReader(data)), opts)
 	return tagOf(res.ETag), classified(err)
+}
+
+func (d *driver) Version(ctx context.Context, name string) (bucket.Version, error) {
+	res, err := d.blob(name).GetProperties(ctx, nil)
+	return bucket.Version{Tag: tagOf(res.ETag), Mark: valueOf(res.Metadata[writeMarker])}, classified(err)
 }
 
 // Upload lets the SDK retry, because staging a block and committing the list of blocks are both idempotent.

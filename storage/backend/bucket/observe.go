@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptrace"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -43,10 +41,6 @@ func (o *observer) RoundTrip(r *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	watch := time.AfterFunc(time.Hour, func() { cancel(errStalled) })
 	watch.Stop()
-	var conn net.Conn // of a PUT
-	if r.Method == http.MethodPut {
-		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) { conn = got.Conn }})
-	}
 	r = r.WithContext(ctx)
 	if r.Body != nil && r.Body != http.NoBody {
 		r.Body = &requestBody{ReadCloser: r.Body, o: o, bytes: o.Metrics.written.WithLabelValues(op, tenant), watch: watch, left: cmp.Or(r.ContentLength, -1)}
@@ -73,13 +67,10 @@ func (o *observer) RoundTrip(r *http.Request) (*http.Response, error) {
 	body := &responseBody{ReadCloser: res.Body, o: o, bytes: o.Metrics.read.WithLabelValues(op, tenant), ctx: ctx, watch: watch, end: end}
 	res.Body = body
 	if r.Method == http.MethodPut && res.StatusCode == http.StatusPreconditionFailed {
-		// A server that has not read the rejected body may close the connection silently, as MinIO does,
-		// and the next request on it would fail. So it is closed here, unless other requests may already
-		// use it: with HTTP/2, or after a response without a body. The status code is all that the caller needs.
-		if conn != nil && res.ProtoMajor == 1 && res.ContentLength != 0 {
-			conn.Close()
-		}
-		body.Close()
+		// A server that has not read the rejected body may close the connection silently, as MinIO does, and the
+		// next request on it would fail. Cancelling the request discards the connection, whereas closing the body
+		// would drain it and return the connection to the pool. The status code is all that the caller needs.
+		end(nil)
 		res.Body, res.ContentLength = http.NoBody, 0
 		return res, nil
 	}

@@ -48,9 +48,9 @@ func (d *limited) change(name string, apply func() error) error {
 	return apply()
 }
 
-func (d *limited) Put(_ context.Context, name string, _ []byte, old *backend.Tag) (tag backend.Tag, err error) {
+func (d *limited) Put(_ context.Context, name string, _ []byte, c *Conditional) (tag backend.Tag, err error) {
 	err = d.change(name, func() error {
-		if old != nil && *old != d.tags[name] {
+		if c != nil && c.Old != d.tags[name] {
 			return backend.ErrConflict
 		}
 		d.generation++

@@ -119,7 +119,7 @@ func (c *Client) race(ctx context.Context, s backend.Store, key string, old back
 }
 
 // isLeftBySwap reports whether Swap returns an error of a kind without having retried.
-func isLeftBySwap(k *Kind) bool { return !isTurnedAway(k) }
+func isLeftBySwap(k *Kind) bool { return !isRepeatable(k) }
 
 // raceOnce runs one race. A failed write proves nothing unless the server reports that its condition
 // failed.

@@ -46,23 +46,6 @@ func (c *Client) Try(ctx context.Context, do func() error) error {
 	}
 }
 
-// TryConditional is Try for a conditional write. It repeats the write only if it was not processed, or
-// throttled with status 503. That status gives no guarantee, and a proxy may send it too. So if throttled is
-// not nil, an earlier attempt may have been applied, and may be why the condition of the last one failed.
-func (c *Client) TryConditional(ctx context.Context, send func() error) (throttled, err error) {
-	err = c.tryOnly(ctx, isTurnedAway, func() error {
-		err := send()
-		if err != nil && c.kindOf(err) == Throttled {
-			throttled = err
-		}
-		return err
-	})
-	return throttled, err
-}
-
-// isTurnedAway reports whether TryConditional repeats a write after an error of a kind.
-func isTurnedAway(k *Kind) bool { return k == Throttled || k.Unprocessed }
-
 // tryOnly is Try for the errors of some kinds. It returns any other at once.
 func (c *Client) tryOnly(ctx context.Context, repeats func(*Kind) bool, do func() error) error {
 	var last error

@@ -67,8 +67,12 @@ func (*failing) String() string { return "the bucket" }
 
 func (*failing) Delete(context.Context, string) error { return nil }
 
-func (d *failing) Put(context.Context, string, []byte, *backend.Tag) (backend.Tag, error) {
+func (d *failing) Put(context.Context, string, []byte, *Conditional) (backend.Tag, error) {
 	return "", WithKind(errors.New("refused"), d.kinds[min(int(d.puts.Add(1)), len(d.kinds))-1])
+}
+
+func (*failing) Version(context.Context, string) (Version, error) {
+	return Version{Tag: "a rival's"}, nil
 }
 
 func newFailing(t *testing.T, kinds ...*Kind) (*failing, *Store) {

@@ -19,9 +19,11 @@ import (
 // with KindOf, so a Driver returns a provider's error responses WithKind. Names include the prefix.
 type Driver interface {
 	ReadDriver
-	// Put writes an object in one request. If old is not nil, it fails with the kind Condition unless the
-	// object has that tag.
-	Put(ctx context.Context, name string, data []byte, old *backend.Tag) (backend.Tag, error)
+	// Put writes an object in one request. If c is not nil, it stores c.Mark, and fails with the kind Condition
+	// unless the object has the tag c.Old.
+	Put(ctx context.Context, name string, data []byte, c *Conditional) (backend.Tag, error)
+	// Version returns the current version of an object.
+	Version(ctx context.Context, name string) (Version, error)
 	// Upload writes an object in parts. The object does not change unless from ends with io.EOF.
 	Upload(ctx context.Context, name string, from io.Reader) error
 	Delete(ctx context.Context, name string) error

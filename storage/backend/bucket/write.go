@@ -26,9 +26,9 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 func tooSoon(err error) bool { return KindOf(err) == TooSoon }
 
 // putPaced writes an object as soon as the provider allows another change of it.
-func (s *Store) putPaced(ctx context.Context, name string, data []byte, old *backend.Tag) (tag backend.Tag, err error) {
+func (s *Store) putPaced(ctx context.Context, name string, data []byte, c *Conditional) (tag backend.Tag, err error) {
 	put := func() (err error) {
-		tag, err = s.driver.Put(ctx, name, data, old)
+		tag, err = s.driver.Put(ctx, name, data, c)
 		return err
 	}
 	err = s.client.Pacer.Change(ctx, put, tooSoon, name)
@@ -44,17 +44,13 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 		if len(data) > MaxSwap {
 			return fmt.Errorf("%w: %d bytes, more than %d", ErrLarge, len(data), MaxSwap)
 		}
-		_, err := s.client.TryConditional(ctx, func() (err error) {
-			tag, err = s.putPaced(ctx, name, data, &old)
-			return err
-		})
+		send := func(c Conditional) (backend.Tag, error) {
+			tag, err := s.putPaced(ctx, name, data, &c)
+			return tag, conflict(err)
+		}
+		tag, err = s.client.TryConditional(ctx, old, send, func() (Version, error) { return s.driver.Version(ctx, name) })
 		if err == nil && tag == "" {
 			return ErrNoTag
-		} else if err == nil {
-			return nil
-		}
-		if k := KindOf(err); k == Condition || k == Conflict || k == NotFound {
-			return backend.ErrConflict
 		}
 		return err
 	})
@@ -62,6 +58,17 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 		return "", err
 	}
 	return tag, nil
+}
+
+// conflict converts the error of a conditional write into backend.ErrConflict if its condition has failed.
+func conflict(err error) error {
+	if err == nil {
+		return nil
+	}
+	if k := KindOf(err); k == Condition || k == Conflict || k == NotFound {
+		return backend.ErrConflict
+	}
+	return err
 }
 
 // Create implements backend.Store.

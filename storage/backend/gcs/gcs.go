@@ -105,13 +105,18 @@ func (d *driver) insert(ctx context.Context, o *storage.Object) *storage.Objects
 	return call
 }
 
-func (d *driver) Put(ctx context.Context, name string, data []byte, old *backend.Tag) (backend.Tag, error) {
+// writeMarker is the metadata key of bucket.Conditional.Mark.
+const writeMarker = "clew-upload"
+
+func (d *driver) Put(ctx context.Context, name string, data []byte, c *bucket.Conditional) (backend.Tag, error) {
 	sum := binary.BigEndian.AppendUint32(nil, crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)))
+	object := &storage.Object{Name: name, Crc32c: base64.StdEncoding.EncodeToString(sum)}
 	// Without chunks, the library sends one request and does not retry it.
-	call := d.insert(ctx, &storage.Object{Name: name, Crc32c: base64.StdEncoding.EncodeToString(sum)}).Media(bytes.NewReader(data), contentType, googleapi.ChunkSize(0))
-	if old != nil {
-		generation, err := strconv.ParseInt(string(*old), 10, 64)
-		if *old != "" && err != nil {
+	call := d.insert(ctx, object).Media(bytes.NewReader(data), contentType, googleapi.ChunkSize(0))
+	if c != nil {
+		object.Metadata = map[string]string{writeMarker: c.Mark}
+		generation, err := strconv.ParseInt(string(c.Old), 10, 64)
+		if c.Old != "" && err != nil {
 			return "", backend.ErrConflict // no object has such a tag
 		}
 		call.IfGenerationMatch(generation) // 0 creates
@@ -121,6 +126,14 @@ func (d *driver) Put(ctx context.Context, name string, data []byte, old *backend
 		return "", classified(err, false)
 	}
 	return backend.Tag(strconv.FormatInt(o.Generation, 10)), nil
+}
+
+func (d *driver) Version(ctx context.Context, name string) (bucket.Version, error) {
+	o, err := d.service.Objects.Get(d.cfg.Bucket, name).Fields("generation,metadata").Context(ctx).Do()
+	if err != nil {
+		return bucket.Version{}, classified(err, true)
+	}
+	return bucket.Version{Tag: backend.Tag(strconv.FormatInt(o.Generation, 10)), Mark: o.Metadata[writeMarker]}, nil
 }
 
 // Upload is a resumable upload. The library retries each part, because the server ignores bytes that it has.

@@ -128,11 +128,11 @@ func testFault(t *testing.T, srv *s3test.Server, fault s3test.Fault) {
 	}
 }
 
-// A conditional write is sent once unless it is throttled, and its error never claims
+// A conditional write is sent once unless it is throttled or certainly lost, and its error never claims
 // to know the outcome.
 func TestSwapIsSentOnce(t *testing.T) {
 	for name, fault := range passing {
-		if fault.Code == "SlowDown" {
+		if fault.Code == "SlowDown" || fault.Reset {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

@@ -181,8 +181,12 @@ func (u *upload) commit() error {
 
 // exists reports whether the object in the bucket was created by this upload.
 func (u *upload) exists() bool {
-	tag, err := u.s.tagIfMarked(u.ctx, u.name, u.mark)
-	return err == nil && tag != ""
+	var o minio.ObjectInfo
+	err := u.s.try(u.ctx, func() (err error) {
+		o, err = u.s.statOnce(u.ctx, u.name)
+		return err
+	})
+	return err == nil && o.UserMetadata[writeMarker] == u.mark
 }
 
 // abortTimeout limits the request that aborts a multipart upload.

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
-	"uuid"
 
 	"github.com/minio/minio-go/v7"
 
@@ -81,49 +80,34 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 	return tag, nil
 }
 
-func (s *Store) swap(ctx context.Context, name string, data []byte, old backend.Tag) (tag backend.Tag, err error) {
-	mark := uuid.New().String()
-	opts := s.putOptions()
-	opts.UserMetadata = map[string]string{writeMarker: mark}
-	if old == "" {
-		opts.SetMatchETagExcept("*")
-	} else {
-		opts.SetMatchETag(string(old))
-		if s.bareTags.Load() {
-			// minio-go has no option to leave out the quotes, but Header shares its values with opts.
-			opts.Header()["If-Match"][0] = string(old)
-		}
+func (s *Store) swap(ctx context.Context, name string, data []byte, old backend.Tag) (backend.Tag, error) {
+	send := func(c bucket.Conditional) (backend.Tag, error) {
+		tag, err := s.putOnce(ctx, name, data, s.conditionalOptions(c))
+		return tag, conflict(s.renewing(err))
 	}
-	throttled, err := s.client.TryConditional(ctx, func() (err error) {
-		tag, err = s.putOnce(ctx, name, data, opts)
-		return s.renewing(err)
+	return s.client.TryConditional(ctx, old, send, func() (bucket.Version, error) {
+		o, err := s.statOnce(ctx, name)
+		return bucket.Version{Tag: tagOf(o.ETag), Mark: o.UserMetadata[writeMarker]}, s.renewing(err)
 	})
-	if err = conflict(err); throttled == nil || !errors.Is(err, backend.ErrConflict) {
-		return tag, err
+}
+
+func (s *Store) conditionalOptions(c bucket.Conditional) minio.PutObjectOptions {
+	opts := s.putOptions()
+	opts.UserMetadata = map[string]string{writeMarker: c.Mark}
+	if c.Old == "" {
+		opts.SetMatchETagExcept("*")
+		return opts
 	}
-	switch own, unknown := s.tagIfMarked(ctx, name, mark); {
-	case own != "":
-		return own, nil
-	case unknown != nil && kindOf(unknown) != bucket.NotFound:
-		return "", unknown
+	opts.SetMatchETag(string(c.Old))
+	if s.bareTags.Load() {
+		// minio-go has no option to leave out the quotes, but Header shares its values with opts.
+		opts.Header()["If-Match"][0] = string(c.Old)
 	}
-	return "", err
+	return opts
 }
 
 // writeMarker is the metadata key whose unique value lets a writer recognize the object that it wrote.
 const writeMarker = "Clew-Upload"
-
-// tagIfMarked returns the tag of an object if it has the mark, and otherwise "".
-func (s *Store) tagIfMarked(ctx context.Context, name, mark string) (tag backend.Tag, err error) {
-	err = s.try(ctx, func() error {
-		o, err := s.statOnce(ctx, name)
-		if err == nil && o.UserMetadata[writeMarker] == mark {
-			tag = tagOf(o.ETag)
-		}
-		return err
-	})
-	return tag, err
-}
 
 func tooSoon(err error) bool { return kindOf(err) == bucket.TooSoon }
 
