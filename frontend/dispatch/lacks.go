@@ -24,11 +24,11 @@ func lacksOf(sources *storage.Completeness) (lacks []storage.FailedSource) {
 	return lacks
 }
 
-// A lack that the queriers have in common is remembered for commonFor, and at most maxCommon are.
+// An entry of commonLacks expires after commonFor. It has at most maxCommon entries.
 const commonFor, maxCommon = 30 * time.Second, 10_000
 
-// commonLacks remembers what asking other queriers did not bring, such as a damaged block. Otherwise each query of the
-// tenant would run several times for as long as that lasts. It is safe for concurrent use.
+// commonLacks caches the failures that all queriers share, such as a damaged block. A query that has only these failures
+// is not retried on another querier, which would fail in the same way. It is safe for concurrent use.
 type commonLacks struct {
 	mu    sync.Mutex
 	until map[uint64]time.Time // by lackKey
