@@ -26,7 +26,8 @@ func (p *process) watched(s backend.Store) backend.Store {
 // watchHealth follows whether this process reaches the bucket and its peers, and tells the ring.
 func (p *process) watchHealth(context.Context) error {
 	o := health.Options{Roles: p.roles, Bucket: p.bucket, Logger: p.component("ring"), Registerer: p.reg}
-	if p.roles.Hindrances() == 0 || p.cluster == nil && p.c.RulerConfig().ReceiversFile == "" {
+	ruler := p.c.RulerConfig()
+	if notifies := ruler.ReceiversFile != "" || len(ruler.Alertmanager.URLs) > 0; p.roles.Hindrances() == 0 || p.cluster == nil && !notifies {
 		o.Bucket = nil // nothing depends on the answer, so no probe is sent
 	}
 	if c := p.cluster; c != nil {

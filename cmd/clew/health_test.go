@@ -24,7 +24,7 @@ func (in inbox) RoundTrip(r *http.Request) (*http.Response, error) {
 	return httptest.NewRecorder().Result(), err
 }
 
-// The process starts during the outage, so it knows no tenant.
+// The process starts during the outage, so it knows no tenant. It restarts as the outage ends.
 func TestReceiversLearnOfABucketOutage(t *testing.T) {
 	t.Setenv("GOGC", "100") // as in withIdleTenants
 	defer func(usual http.RoundTripper) { http.DefaultTransport = usual }(http.DefaultTransport)
@@ -44,7 +44,7 @@ func TestReceiversLearnOfABucketOutage(t *testing.T) {
 			return do()
 		}
 		v.start()
-		defer v.stop()
+		defer func() { v.stop() }()
 		for _, status := range []string{"firing", "resolved"} {
 			time.Sleep(3 * time.Minute)
 			if len(pager) != 1 {
@@ -60,6 +60,33 @@ func TestReceiversLearnOfABucketOutage(t *testing.T) {
 				t.Error(text)
 			}
 			works.Store(true)
+			v.stop()
+			v.start()
 		}
 	})
+}
+
+func TestAlertmanagerLearnsOfABucketOutage(t *testing.T) {
+	t.Setenv("GOGC", "100") // as in withIdleTenants
+	posts := make(chan string, 100)
+	alertmanager := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		posts <- string(body)
+		w.Header().Set("Connection", "close") // the virtual clock stands still while a connection is open
+	}))
+	defer alertmanager.Close()
+	testwait.Bubble(t, func(t *testing.T) {
+		v := newVirtualClew(t)
+		v.c.Storage.Backend, v.c.Ruler.Alertmanager.URLs = "s3", []string{alertmanager.URL}
+		v.bucket.Around = func(string, string, func() error) error { return errors.New("the bucket is down") }
+		v.start()
+		defer v.stop()
+		time.Sleep(3 * time.Minute)
+	})
+	if len(posts) == 0 {
+		t.Fatal("Alertmanager has got nothing")
+	}
+	if post := <-posts; !strings.Contains(post, `"kind":"stalled"`) || !strings.Contains(post, "Clew cannot watch") {
+		t.Error(post)
+	}
 }

@@ -18,14 +18,17 @@ func (p *process) buildNotifier(context.Context) error {
 	p.atEnd(func() error { client.Close(); return nil })
 	p.notifications, err = notify.New(notify.Options{
 		Alertmanagers: cfg.Alertmanager.URLs, Poster: client, File: cfg.ReceiversFile, Reload: cfg.Reload,
-		Store: p.store, StoreProblem: func() error { return p.storeProblem("mutes") }, Clock: p.clock,
+		Store: p.store, StoreProblem: func() error { return p.storeProblem("mutes") }, Clock: p.clock, DataDir: p.c.DataDir,
 		UIOf: cfg.UIOf, Multitenancy: p.c.Multitenancy, TenantNames: cfg.TenantNames, ExternalLabels: cfg.ExternalLabels, Logger: p.component("notify"), Registerer: p.reg,
 	})
-	if err != nil || cfg.ReceiversFile == "" {
+	if err != nil || !p.notifications.Configured() {
 		return err
 	}
 	if p.bucket != nil { // not a duty, because those wait for a bucket that is down at the start
 		p.background(func(ctx context.Context) error { p.notifications.WatchStore(ctx, p.health.Outage); return nil })
+	}
+	if cfg.ReceiversFile == "" {
+		return nil
 	}
 	return p.runDuty("ruler.receivers_file", p.notifications.Run)
 }

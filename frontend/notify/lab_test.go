@@ -152,7 +152,7 @@ func (f *frontend) offer(alerts ...Alert) { f.Offer(Offer{Alerts: alerts}) }
 func (l *lab) start() *frontend { return l.startWith(l.store, l) }
 
 func (l *lab) startWith(store backend.Store, transport http.RoundTripper) *frontend {
-	n, err := New(Options{File: l.file, Reload: l.reload, Store: store, Transport: transport, Multitenancy: true,
+	n, err := New(Options{File: l.file, Reload: l.reload, Store: store, Transport: transport, Multitenancy: true, DataDir: l.TempDir(),
 		UIOf: func(id tenant.ID) string { return "https://clew/" + string(id) }})
 	must(l, err)
 	ctx, cancel := context.WithCancel(l.Context())

@@ -7,7 +7,7 @@
 // Alertmanager finds the changes itself. For the other receivers the outbox does, so that whichever process owns
 // the tenant next continues with the same queue. docs/notifications.md describes the behaviour.
 //
-// While the store is down, the receivers get only a notice of that (outage.go).
+// While the store is down, the receivers get only a notice of that, which Alertmanagers get too (outage.go).
 //
 // Both paths mask all that a source has not marked as receivers.Verbatim.
 package notify
@@ -61,6 +61,8 @@ type Options struct {
 	TenantNames map[string]string
 	// ExternalLabels are added to the notice of an outage. Sources add them to their own alerts.
 	ExternalLabels map[string]string
+	// DataDir is where WatchStore records a notice that it has yet to resolve.
+	DataDir string
 
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil

@@ -17,6 +17,8 @@ import (
 const (
 	// An outage is told once it has lasted for outageDelay, and is over once the store has worked for outageCalm.
 	outageDelay, outageCalm = 2 * time.Minute, time.Minute
+	// detectionTime is how long a new process may take to notice an outage that has begun before.
+	detectionTime = 90 * time.Second
 	// speakerDelay is how long a process must have been the one to tell of an outage. Frontends notice its end one
 	// after another, so that each may be that one for a moment.
 	speakerDelay = 30 * time.Second
@@ -24,12 +26,14 @@ const (
 	stallGrace = 5 * time.Minute
 )
 
-// WatchStore tells all receivers of each outage of the store, and of its end, until ctx ends. outage reports whether the
-// store is down, and whether this is the process that says so.
+// WatchStore tells all receivers and Alertmanagers of each outage of the store, and of its end, until ctx ends. outage
+// reports whether the store is down, and whether this is the process that says so.
 func (n *Notifier) WatchStore(ctx context.Context, outage func() (down, speaks bool)) {
 	var senders sync.WaitGroup
 	defer senders.Wait()
-	var began, lastDown, lastSilent time.Time
+	var lastSilent time.Time
+	began, inherited := n.readOpenNotice() // inherited: the last run of this process has not resolved its notice
+	lastDown := time.Now().Add(detectionTime)
 	var over chan struct{} // nil unless this process is telling of an outage
 	giveUp := func() {}
 	defer func() { giveUp() }()
@@ -45,11 +49,15 @@ func (n *Notifier) WatchStore(ctx context.Context, outage func() (down, speaks b
 			if began.IsZero() {
 				began = now
 			}
-		case over == nil:
+		case over == nil && !inherited:
 			began = time.Time{}
 		case now.Sub(lastDown) >= outageCalm:
+			if inherited {
+				over = make(chan struct{})
+				giveUp = n.tellAll(ctx, &senders, notice{n.outageMessage(began), over, false})
+			}
 			close(over)
-			began, over = time.Time{}, nil
+			began, over, inherited = time.Time{}, nil, false
 		}
 		if !down || now.Sub(began) < outageDelay {
 			continue
@@ -61,34 +69,82 @@ func (n *Notifier) WatchStore(ctx context.Context, outage func() (down, speaks b
 		giveUp() // a late resolution of the last outage would end this one
 		senders.Wait()
 		n.o.Logger.Error("the store is down, so no alert is sent; telling the receivers", "since", began)
-		over = make(chan struct{})
-		giveUp = n.tellAll(ctx, &senders, n.outageMessage(began), over)
+		n.saveOpenNotice(began)
+		over, inherited = make(chan struct{}), false
+		giveUp = n.tellAll(ctx, &senders, notice{n.outageMessage(began), over, true})
 	}
 }
 
-// tellAll starts a sender for each receiver that has a route, and returns what stops them.
-func (n *Notifier) tellAll(ctx context.Context, senders *sync.WaitGroup, m receivers.Message, over <-chan struct{}) (stop func()) {
-	ctx, stop = context.WithCancel(ctx)
-	f := n.file.Load()
-	for _, r := range f.Receivers {
-		if slices.ContainsFunc(f.Routes, func(route receivers.Route) bool { return slices.Contains(route.Receivers, r.Name) }) {
-			senders.Go(func() { n.tellOutage(ctx, r.Name, m, over) })
-		}
+// notice is what is told of one outage.
+type notice struct {
+	opening receivers.Message
+	over    <-chan struct{} // closed when the resolution is due
+	opens   bool            // if false, only the resolution is sent
+}
+
+func (o notice) resolution() receivers.Message {
+	m := o.opening
+	m.EndsAt, m.Annotations = time.Now(), map[string]string{"summary": "Clew reaches its bucket again"}
+	return m
+}
+
+// awaitEnd reports false if ctx ends before the outage.
+func (o notice) awaitEnd(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+	case <-o.over:
 	}
+	return ctx.Err() == nil
+}
+
+// tellAll starts a sender for the Alertmanagers and for each receiver that has a route, and returns what stops them.
+func (n *Notifier) tellAll(ctx context.Context, senders *sync.WaitGroup, o notice) (stop func()) {
+	ctx, stop = context.WithCancel(ctx)
+	senders.Go(func() { n.tellAlertmanagers(ctx, o) })
+	senders.Go(func() {
+		var each sync.WaitGroup
+		f := n.file.Load()
+		for _, r := range f.Receivers {
+			if slices.ContainsFunc(f.Routes, func(route receivers.Route) bool { return slices.Contains(route.Receivers, r.Name) }) {
+				each.Go(func() { n.tellReceiver(ctx, r.Name, o) })
+			}
+		}
+		each.Wait()
+		if o.awaitEnd(ctx) {
+			n.removeOpenNotice()
+		}
+	})
 	return stop
 }
 
-// tellOutage sends the opening, and the resolution once over is closed.
-func (n *Notifier) tellOutage(ctx context.Context, receiver string, m receivers.Message, over <-chan struct{}) {
-	if !n.insist(ctx, receiver, &m) {
+func (n *Notifier) tellReceiver(ctx context.Context, receiver string, o notice) {
+	if o.opens && !n.insist(ctx, receiver, &o.opening) {
 		return
 	}
-	select {
-	case <-ctx.Done():
-	case <-over:
-		m.EndsAt = time.Now()
-		m.Annotations = map[string]string{"summary": "Clew reaches its bucket again"}
-		n.insist(ctx, receiver, &m)
+	if o.awaitEnd(ctx) {
+		n.insist(ctx, receiver, new(o.resolution()))
+	}
+}
+
+// tellAlertmanagers repeats the resolution only briefly. Without multitenancy, it would also resolve a later stall of
+// detection, which has the same labels.
+func (n *Notifier) tellAlertmanagers(ctx context.Context, o notice) {
+	ctx, stop := context.WithCancel(ctx)
+	feed := n.Feed("", Source{Name: "the notice of an outage", Resend: time.Minute, Posted: func(string, error) {}, Logger: n.o.Logger})
+	feed.courier = nil // it needs the store
+	var running sync.WaitGroup
+	running.Go(func() { feed.Run(ctx) })
+	defer running.Wait()
+	defer stop()
+	offer := func(m receivers.Message) {
+		feed.Add(Alert{Labels: m.Labels, Annotations: m.Annotations, StartsAt: m.StartsAt, EndsAt: m.EndsAt, GeneratorURL: m.Link, Verbatim: m.Verbatim})
+	}
+	if o.opens {
+		offer(o.opening)
+	}
+	if o.awaitEnd(ctx) {
+		offer(o.resolution())
+		wait.Sleep(ctx, outageCalm)
 	}
 }
 

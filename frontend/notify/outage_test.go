@@ -1,12 +1,19 @@
 package notify
 
 import (
+	"context"
 	"net/http"
+	"path/filepath"
 	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/clewtrace/clew/frontend/notify/alertmanager"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // watch lets a frontend tell of the lab's outages, if it speaks, until the test ends.
@@ -69,6 +76,89 @@ func TestAnotherFrontendTellsOnlyOfAnOutageThatGoesOn(t *testing.T) {
 		takeOver() // it has died
 		l.wantOfBoth(time.Minute, "firing ClewFinding")
 	})
+}
+
+// restartable is a frontend that speaks of outages, and keeps its data directory.
+type restartable struct {
+	*lab
+	dir  string
+	stop func()
+
+	// alert is the last one that its Alertmanager has got.
+	alert atomic.Pointer[alertmanager.Alert]
+}
+
+func (l *lab) restartable() *restartable {
+	r := &restartable{lab: l, dir: filepath.Join(l.TempDir(), "data"), stop: func() {}}
+	l.Cleanup(func() { r.stop() })
+	r.restart()
+	return r
+}
+
+// restart starts a process that takes 90 seconds to notice an outage that has begun before.
+func (r *restartable) restart() {
+	r.stop()
+	n, err := New(Options{File: r.file, Store: r.store, Transport: r.lab, DataDir: r.dir,
+		Alertmanagers: []string{"alertmanager"}, Poster: r, UIOf: func(tenant.ID) string { return "https://clew" }})
+	if err != nil {
+		r.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(r.Context())
+	started := time.Now()
+	var running sync.WaitGroup
+	running.Go(func() {
+		n.WatchStore(ctx, func() (_, _ bool) {
+			down := r.storeDown.Load() && time.Since(started) > 90*time.Second
+			return down, down
+		})
+	})
+	r.stop = func() { cancel(); running.Wait() }
+}
+
+func (r *restartable) Post(_ context.Context, _ string, _ tenant.ID, alerts []alertmanager.Alert) error {
+	r.alert.Store(&alerts[0])
+	return nil
+}
+
+func (r *restartable) wantAlert(fires bool) {
+	r.Helper()
+	if a := r.alert.Load(); a == nil || a.Labels["kind"] != "stalled" || a.EndsAt.After(time.Now()) != fires {
+		r.Errorf("Alertmanager has %+v; want it to fire: %t", a, fires)
+	}
+}
+
+func TestNoticeIsResolvedAfterARestart(t *testing.T) {
+	for name, restart := range map[string]func(*restartable){
+		"just after the outage": func(r *restartable) {
+			r.storeDown.Store(false)
+			r.want(30 * time.Second)
+			r.restart()
+		},
+		"just before its end": func(r *restartable) {
+			r.restart()
+			r.want(100 * time.Second)
+		},
+		"long before its end": func(r *restartable) {
+			r.restart()
+			r.wantOfBoth(time.Hour, "firing ClewFinding") // the last run may not have sent it
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(l *lab) {
+				l.write(strings.ReplaceAll(twoWebhooks, ", tenants: [acme]", ""))
+				l.storeDown.Store(true)
+				r := l.restartable()
+				l.wantOfBoth(time.Hour, "firing ClewFinding")
+				restart(r)
+				r.wantAlert(true)
+				l.storeDown.Store(false)
+				l.wantOfBoth(3*time.Minute, "resolved ClewFinding")
+				r.wantAlert(false)
+				r.restart()
+				l.want(time.Hour)
+			})
+		})
+	}
 }
 
 func TestNoticeOfAnOutageIsRetried(t *testing.T) {
