@@ -221,7 +221,7 @@ func (s *Server) Flush(ctx context.Context) error {
 
 // WaitQuiet waits until the process has used next to no CPU for half a second.
 func (s *Server) WaitQuiet(ctx context.Context) error {
-	last, _ := host.CPU(s.PID())
+	var last time.Duration // 0 at the first look, which has nothing to compare with
 	return s.WaitFor(ctx, "become idle", 2*time.Minute, 500*time.Millisecond, func() bool {
 		now, err := host.CPU(s.PID())
 		quiet := err == nil && last > 0 && now-last <= 20*time.Millisecond
