@@ -150,7 +150,7 @@ func TestZipkinPeculiarities(t *testing.T) {
 		}
 	})
 	t.Run("no time", func(t *testing.T) {
-		s := read(t, `[{"traceId":"1","id":"1","annotations":[{"timestamp":1700000000000000,"value":"a"}]},{"traceId":"1","id":"2","duration":7}]`)
+		s := read(t, `[{"traceId":"1","id":"1","annotations":[{"timestamp":1700000000000000,"value":"a"}]},{"traceId":"2","id":"2","duration":7}]`)
 		if s[0].StartTimestamp() != start*1000 || s[0].tag(noStart) == nil {
 			t.Errorf("starts at %s", s[0].StartTimestamp().AsTime())
 		}

@@ -67,7 +67,6 @@ func withLongIDs(req []byte) []byte {
 // fromZipkin translates spans of the v2 model.
 func fromZipkin(spans []*zipkin.SpanModel, report *lenient.Report) (ptrace.Traces, error) {
 	out := ptrace.NewTraces()
-	now := time.Now()
 	var usual, odd []*zipkin.SpanModel
 	spans = slices.DeleteFunc(spans, func(s *zipkin.SpanModel) bool { return s == nil })
 	spans = withinMaxTags(spans, report, func(s *zipkin.SpanModel) int { return len(s.Tags) })
@@ -77,7 +76,7 @@ func fromZipkin(spans []*zipkin.SpanModel, report *lenient.Report) (ptrace.Trace
 	completeParts(spans)
 	for _, s := range spans {
 		if isUnset(s.Timestamp) {
-			startOf(s, now)
+			s.Timestamp, s.Tags[noStart] = time.Unix(0, 0), "true"
 		}
 		if wouldBeCut(s) {
 			odd = append(odd, s)
@@ -102,6 +101,7 @@ func fromZipkin(spans []*zipkin.SpanModel, report *lenient.Report) (ptrace.Trace
 	for _, rs := range out.ResourceSpans().All() {
 		rs.Resource().Attributes().RemoveIf(func(_ string, v pcommon.Value) bool { return v.Str() == noService })
 	}
+	dateSpans(out)
 	return out, nil
 }
 
@@ -142,21 +142,6 @@ func wouldBeCut(s *zipkin.SpanModel) bool {
 	link, ok := s.Tags["otlp.link.0"]
 	return ok && strings.Count(link, "|") < 4 ||
 		slices.ContainsFunc(s.Annotations, func(a zipkin.Annotation) bool { return strings.Count(a.Value, "|") == 1 })
-}
-
-// noStart marks spans that came without a time, as the Collector does.
-const noStart = "otel.zipkin.absentField.startTime"
-
-// startOf sets a missing start time to the time of the span's earliest annotation, or to now. Zipkin
-// allows spans without a time, but no search would find them at time 0.
-func startOf(s *zipkin.SpanModel, now time.Time) {
-	s.Timestamp = now
-	for _, a := range s.Annotations {
-		if !isUnset(a.Timestamp) && a.Timestamp.Before(s.Timestamp) {
-			s.Timestamp = a.Timestamp
-		}
-	}
-	s.Tags[noStart] = "true"
 }
 
 // bySource groups spans that have equal resource and scope tags. The translator takes these tags from a

@@ -25,9 +25,17 @@ type spanOfService struct {
 	service string
 }
 
-// namesOf returns the name of a span, and that under which a part without a service finds it.
-func namesOf(s *zipkin.SpanModel) [2]spanOfService {
-	return [2]spanOfService{{s.TraceID, s.ID, s.LocalEndpoint.ServiceName}, {s.TraceID, s.ID, noService}}
+func nameOf(s *zipkin.SpanModel) spanOfService {
+	return spanOfService{s.TraceID, s.ID, s.LocalEndpoint.ServiceName}
+}
+
+// eachName visits spans under their own name, and under that by which a part without a service finds them. It goes
+// backward, so that the first of several stays in a map.
+func eachName(spans []*zipkin.SpanModel, visit func(spanOfService, *zipkin.SpanModel)) {
+	for _, s := range slices.Backward(spans) {
+		visit(nameOf(s), s)
+		visit(spanOfService{s.TraceID, s.ID, noService}, s)
+	}
 }
 
 // completeKinds completes the parts that have the start of their span, but no kind. It leaves those that may belong to
@@ -37,7 +45,7 @@ func completeKinds(spans []*zipkin.SpanModel) {
 	kinds := map[spanOfService]zipkin.Kind{} // "" until one is found, and noKind for several
 	for _, s := range spans {
 		if isPart(s) {
-			kinds[namesOf(s)[0]] = ""
+			kinds[nameOf(s)] = ""
 		}
 	}
 	if len(kinds) == 0 {
@@ -48,20 +56,18 @@ func completeKinds(spans []*zipkin.SpanModel) {
 		start int64
 	}
 	wholes := map[started]*zipkin.SpanModel{}
-	for _, s := range slices.Backward(spans) {
-		for _, name := range namesOf(s) {
-			kind, wanted := kinds[name]
-			if !wanted || s.Kind == noKind {
-				continue
-			}
-			kinds[name], wholes[started{name, s.Timestamp.UnixNano()}] = s.Kind, s
-			if kind != "" && kind != s.Kind {
-				kinds[name] = noKind
-			}
+	eachName(spans, func(name spanOfService, s *zipkin.SpanModel) {
+		kind, wanted := kinds[name]
+		if !wanted || s.Kind == noKind {
+			return
 		}
-	}
+		kinds[name], wholes[started{name, s.Timestamp.UnixNano()}] = s.Kind, s
+		if kind != "" && kind != s.Kind {
+			kinds[name] = noKind
+		}
+	})
 	for _, part := range spans {
-		name := namesOf(part)[0]
+		name := nameOf(part)
 		if whole := wholes[started{name, part.Timestamp.UnixNano()}]; whole != nil && isPart(part) && kinds[name] != noKind {
 			complete(part, whole)
 		}
@@ -78,15 +84,13 @@ func completeStarts(spans []*zipkin.SpanModel) {
 		shared bool
 	}
 	timed := map[side]*zipkin.SpanModel{}
-	for _, s := range slices.Backward(spans) {
+	eachName(spans, func(name spanOfService, s *zipkin.SpanModel) {
 		if !isUnset(s.Timestamp) {
-			for _, name := range namesOf(s) {
-				timed[side{name, s.Shared}] = s
-			}
+			timed[side{name, s.Shared}] = s
 		}
-	}
+	})
 	for _, part := range spans {
-		whole := timed[side{namesOf(part)[0], part.Shared}]
+		whole := timed[side{nameOf(part), part.Shared}]
 		if whole != nil && isUnset(part.Timestamp) && (part.Kind == noKind || part.Kind == whole.Kind) {
 			complete(part, whole)
 		}

@@ -5,12 +5,10 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"strconv"
-	"time"
 
 	"github.com/apache/thrift/lib/go/thrift"
 	"github.com/jaegertracing/jaeger-idl/thrift-gen/zipkincore"
 	"github.com/open-telemetry/opentelemetry-collector-contrib/pkg/translator/zipkin/zipkinv1"
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/distributor/lenient"
@@ -48,22 +46,17 @@ func translateV1(u ptrace.Unmarshaler, req []byte) (ptrace.Traces, error) {
 	if err != nil {
 		return td, err
 	}
-	now := pcommon.NewTimestampFromTime(time.Now())
-	for _, rs := range td.ResourceSpans().All() {
-		for _, ss := range rs.ScopeSpans().All() {
-			for _, s := range ss.Spans().All() {
-				if tag, ok := s.Attributes().Get(kindTag); ok && s.Kind() == ptrace.SpanKindUnspecified {
-					kind, _ := lenient.KindNamed(tag.Str()) // the tag stays, so nothing is lost
-					s.SetKind(kind)
-				}
-				if s.StartTimestamp() == 0 {
-					s.SetEndTimestamp(now + s.EndTimestamp())
-					s.SetStartTimestamp(now)
-					s.Attributes().PutBool(noStart, true)
-				}
-			}
+	eachSpan(td, func(s ptrace.Span) {
+		if tag, ok := s.Attributes().Get(kindTag); ok && s.Kind() == ptrace.SpanKindUnspecified {
+			kind, _ := lenient.KindNamed(tag.Str()) // the tag stays, so nothing is lost
+			s.SetKind(kind)
 		}
-	}
+		if mark, ok := s.Attributes().Get(noStart); ok && mark.Bool() && s.StartTimestamp() == s.EndTimestamp() {
+			s.SetStartTimestamp(0) // the translator of JSON has put the time of day
+			s.SetEndTimestamp(0)
+		}
+	})
+	dateSpans(td)
 	return td, nil
 }
 
