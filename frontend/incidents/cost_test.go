@@ -30,7 +30,7 @@ type inEnvironments struct {
 func (e inEnvironments) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	a := &rollups.Answer{}
 	for i := range e.n {
-		key := rollups.Key{Service: "web", Environment: fmt.Sprint(i)}
+		key := rollups.Key{Service: "web", Environment: fmt.Sprint(i), Attributes: rollups.JoinAttributes(make([]string, len(r.Attributes))...)}
 		point := rollups.Point{Minute: r.From}
 		point.Calls = 1
 		a.Series = append(a.Series, rollups.Series{Key: key, Points: []rollups.Point{point}})

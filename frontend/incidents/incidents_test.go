@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -137,32 +136,24 @@ func (l *lab) start() (stop func()) {
 	return stop
 }
 
-func (l *lab) Rollups(context.Context, tenant.ID, *rollups.Request) (*rollups.Answer, error) {
+func (l *lab) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	a := &rollups.Answer{}
 	l.set(func() {
-		for name := range l.namespaces {
-			a.Series = append(a.Series, rollups.Series{Service: name, Operation: "GET /" + name})
+		for name, in := range l.namespaces {
+			if !slices.Equal(r.Attributes, []storage.Field{namespaceField}) {
+				a.Series = append(a.Series, rollups.Series{Service: name, Operation: "GET /" + name})
+			} else if slices.Contains(r.Services, name) {
+				for _, namespace := range in {
+					a.Series = append(a.Series, rollups.Series{Service: name, Attributes: rollups.JoinAttributes(namespace)})
+				}
+			}
 		}
 	})
 	return a, nil
 }
 
-func (l *lab) QueryMetrics(_ context.Context, _ tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
-	a := &traceql.MetricsAnswer{}
-	l.set(func() {
-		for name, in := range l.namespaces {
-			if !strings.Contains(r.Query.String(), strconv.Quote(name)) {
-				continue
-			}
-			for _, namespace := range in {
-				a.Series = append(a.Series, traceql.Series{Labels: []traceql.Attribute{
-					{Name: "resource.service.name", Value: traceql.Value{Type: traceql.String, S: name}},
-					{Name: "resource.k8s.namespace.name", Value: traceql.Value{Type: traceql.String, S: namespace}},
-				}})
-			}
-		}
-	})
-	return a, nil
+func (l *lab) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	return &traceql.MetricsAnswer{}, nil
 }
 
 func (l *lab) notifier(alertmanagers ...string) *notify.Notifier {

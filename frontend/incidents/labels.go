@@ -69,7 +69,7 @@ func serviceNamespaces(f *findings.Finding, labels map[string]string) (service, 
 
 // namespaceOf returns that of one of an incident's services, or "" if it may have several.
 func (r *record) namespaceOf(service string) string {
-	in := r.Namespaces[service]
+	in := slices.DeleteFunc(slices.Clone(r.Namespaces[service]), func(name string) bool { return name == disputed })
 	for _, name := range sidecarsOf(r.Sidecars, service) {
 		in = union(in, []string{meshNamespace(name)})
 		in = slices.DeleteFunc(in, func(namespace string) bool { return namespace == "" })

@@ -21,7 +21,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/internal/cluster/duty"
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -187,17 +186,6 @@ func (m *model) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (
 	if !a.Completeness.Complete() {
 		a.Series = nil
 	}
-	return a, err
-}
-
-func (m *model) QueryMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
-	a, err := m.lab.QueryMetrics(ctx, id, r)
-	m.set(func() {
-		if m.damaged {
-			a.Series = nil
-			a.Truncated = "a damaged block"
-		}
-	})
 	return a, err
 }
 

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -20,6 +20,8 @@ const (
 	nameRange      = 24 * time.Hour
 	namespaceRange = 2 * time.Hour
 )
+
+var namespaceField = storage.Field{Of: storage.OfResource, Key: semconv.K8sNamespace}
 
 var errIncomplete = errors.New("some spans could not be read")
 
@@ -135,35 +137,26 @@ func (k *Keeper) addNamespaces(ctx context.Context, id tenant.ID, names map[stri
 // returns those that it has found, and a service may have more.
 func (k *Keeper) namespacesOf(ctx context.Context, id tenant.ID, services []string, from, to time.Time) (map[string][]string, error) {
 	namespaces := map[string][]string{}
-	var incomplete error
-	for some := range slices.Chunk(services, 50) {
-		var conditions []string
-		for _, name := range some {
-			conditions = append(conditions, "resource.service.name = "+strconv.Quote(name))
-		}
-		q, err := traceql.Parse("{ " + strings.Join(conditions, " || ") + " } | count_over_time() by (resource.service.name, resource.k8s.namespace.name)")
-		if err != nil {
-			return nil, errors.New("the names of the services are too long for a query")
-		}
-		a, err := k.o.Querier.QueryMetrics(ctx, id, &traceql.MetricsRequest{Query: q, Instant: true, MaxSeries: 10_000,
-			Start: uint64(from.UnixNano()), End: uint64(to.UnixNano())})
-		if err != nil {
-			return nil, err
-		}
-		for i := range a.Series {
-			var service, namespace string
-			for _, l := range a.Series[i].Labels {
-				if l.Name == "resource.service.name" {
-					service = l.Value.S
-				} else if l.Value.Type == traceql.String {
-					namespace = l.Value.S
-				}
-			}
-			namespaces[service] = append(namespaces[service], namespace)
-		}
-		if a.Truncated != "" || !a.Complete() {
-			incomplete = errIncomplete
-		}
+	if len(services) == 0 {
+		return namespaces, nil
 	}
-	return namespaces, incomplete
+	// TraceQL would not tell a namespace from a list of one.
+	first, end := rollups.Of(from), rollups.Of(to)+1
+	a, err := k.o.Querier.Rollups(ctx, id, &rollups.Request{From: first, To: end, Step: uint32(end - first), By: rollups.ByService,
+		Services: services, Attributes: []storage.Field{namespaceField}, Narrow: true})
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range a.Series {
+		value := s.AttributeValues()[0]
+		names := traffic.K8sNamespaces(value)
+		if names[0] != value {
+			names = append(names, disputed)
+		}
+		namespaces[s.Service] = union(namespaces[s.Service], names)
+	}
+	if !a.Completeness.Complete() {
+		return namespaces, errIncomplete
+	}
+	return namespaces, nil
 }

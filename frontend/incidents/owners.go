@@ -123,7 +123,9 @@ func (k *Keeper) addOwnerNames(ctx context.Context, id tenant.ID, names map[stri
 		series, err := k.readAttributes(ctx, id, services, []string{key}, from, to)
 		for _, s := range series {
 			names[shortName(s.Service)] = true
-			names[shortName(s.AttributeValues()[0])] = true
+			for _, name := range namesIn(key, s.AttributeValues()[0]) {
+				names[shortName(name)] = true
+			}
 		}
 		return err
 	}

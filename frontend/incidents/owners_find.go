@@ -11,8 +11,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -133,8 +135,10 @@ func (s sighting) owner(b blame, service, namespace string, keys []string) owner
 	for i, key := range keys {
 		spans := map[string]float64{}
 		for _, one := range own {
-			if value := one.AttributeValues()[i]; isName(value) {
-				spans[value] += one.Points[0].Calls
+			for _, value := range namesIn(key, one.AttributeValues()[i]) {
+				if isName(value) {
+					spans[value] += one.Points[0].Calls
+				}
 			}
 		}
 		if len(spans) > 0 {
@@ -142,6 +146,14 @@ func (s sighting) owner(b blame, service, namespace string, keys []string) owner
 		}
 	}
 	return o
+}
+
+// namesIn returns the names in the value that rollups have for a resource attribute.
+func namesIn(key, value string) []string {
+	if key == semconv.K8sNamespace {
+		return traffic.K8sNamespaces(value)
+	}
+	return []string{value}
 }
 
 // isName reports whether a value is fit for a label.

@@ -179,6 +179,29 @@ func TestFiringAlertGetsNoOwnerLater(t *testing.T) {
 	})
 }
 
+// Each span comes through two Collectors, of which one does not know its namespace.
+func TestNamespaceOfCopiesThatDisagree(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.limits.LabelAttributes = []string{"k8s.namespace.name"}
+		s.runCluster(12, 36, "", failingCart)
+		s.runCluster(12, 36, "", func(r *served) {
+			failingCart(r)
+			r.resource = testspans.Attributes{"k8s.namespace.name": ""}
+		})
+		s.roundAt(36)
+		for _, label := range []string{"namespace", "k8s_namespace_name"} {
+			if got := s.labelled(t.Context(), label); !slices.Equal(got, []string{"cart"}) {
+				t.Errorf("the label %s is %q, want cart", label, got)
+			}
+		}
+		for _, own := range []string{"cart", "[cart]", "cart,,,"} {
+			if got := s.labelled(redact.NewContext(t.Context(), redact.Parse(own)), "service"); got != nil {
+				t.Errorf("the user of %q sees incidents of %q, whose spans are redacted", own, got)
+			}
+		}
+	})
+}
+
 func TestSeriesObeyRestrictionsAndDeletions(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		s.limits.LabelAttributes = []string{"team"}

@@ -157,8 +157,10 @@ func (k *Keeper) addPlaces(ctx context.Context, id tenant.ID, names map[string]b
 		return err
 	}
 	for i := range a.Series {
-		for _, name := range a.Series[i].AttributeValues() {
-			names[shortName(name)] = true
+		for k, value := range a.Series[i].AttributeValues() {
+			for _, name := range namesIn(request.Attributes[k].Key, value) {
+				names[shortName(name)] = true
+			}
 		}
 	}
 	return nil

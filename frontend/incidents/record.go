@@ -8,13 +8,17 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 )
 
+// disputed is among the namespaces of a service if the copies of some span disagree in theirs. It hides the service from
+// restricted users, as such a span is hidden: commas separate their namespaces, so none has this one.
+const disputed = ","
+
 // record is a stored Incident.
 type record struct {
 	Incident
 	// Key is the findings.Finding.Incident that it had last.
 	Key string `json:"key"`
 	// Namespaces has, for each service that the finding names, the k8s.namespace.name values of its spans. An
-	// empty name stands for spans without one.
+	// empty name stands for spans without one. See also disputed.
 	Namespaces map[string][]string `json:"namespaces,omitempty"`
 	// AffectedIn is the same for Finding.Affected.Services. It is apart, because Namespaces also says whom the incident involves.
 	AffectedIn map[string][]string `json:"affectedIn,omitempty"`

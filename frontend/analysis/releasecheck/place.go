@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -66,7 +67,9 @@ func (p *place) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request)
 	if err != nil {
 		return nil, err
 	}
-	isOther := func(namespace string) bool { return namespace != "" && namespace != p.k8sNamespace }
+	isOther := func(value string) bool {
+		return value != "" && !slices.Contains(traffic.K8sNamespaces(value), p.k8sNamespace)
+	}
 	kept := a.Series[:0]
 	for _, s := range a.Series {
 		values := s.AttributeValues()

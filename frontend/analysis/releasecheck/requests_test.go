@@ -39,7 +39,7 @@ func (l layer) taking(d time.Duration) layer {
 	return l
 }
 
-func (l layer) with(key, value string) layer {
+func (l layer) with(key string, value any) layer {
 	l.Resource = spans.Attributes{key: value}
 	return l
 }
@@ -110,6 +110,7 @@ func TestLikeWithLike(t *testing.T) {
 	reply := func(revision string) layer { return sidecar("prod", revision, "UF").failing() }
 	inStaging := get.with("k8s.namespace.name", "staging")
 	inProd := get.with("k8s.namespace.name", "prod")
+	disputed := func(namespaces ...any) layer { return get.with("k8s.namespace.name", namespaces) } // as merged copies have it
 	live := get.with("deployment.environment.name", "live")
 	trial := get.with("deployment.environment.name", "trial")
 	const hash = "k8s.replicaset.name"
@@ -198,6 +199,8 @@ func TestLikeWithLike(t *testing.T) {
 
 		"calls in another namespace":    {namespace: "prod", want: "unknown of data", flows: []flow{of("1", 30, get), of("2", 30, inStaging)}},
 		"failures in another namespace": {namespace: "prod", want: "pass", flows: []flow{of("1", 30, get), of("2", 30, get), of("2", 9, inStaging.saying("no pool"))}},
+		"copies disagree in the namespace": {namespace: "prod", want: "fail of errors", counted: 9, flows: []flow{of("1", 30, disputed("prod")),
+			of("2", 30, disputed("prod")), of("2", 9, disputed("dev", "prod").failing()), of("2", 5, disputed("staging").failing())}},
 		"sidecars in two namespaces": {namespace: "prod", want: "fail of errors", counted: 9,
 			flows: []flow{of("", 30, proxy("1")), of("", 9, reply("2")), of("", 5, sidecar("staging", "2", "UF").failing())}},
 	} {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
@@ -114,7 +113,7 @@ func readNamespaces(ctx context.Context, q rollups.Source, t tenant.ID, whole ro
 			if n == nil {
 				continue
 			}
-			for _, namespace := range namespacesIn(cmp.Or(values...)) {
+			for _, namespace := range traffic.K8sNamespaces(cmp.Or(values...)) {
 				spans := s.Total().Calls
 				if namespace == "" {
 					spans = 0
@@ -133,13 +132,4 @@ func readNamespaces(ctx context.Context, q rollups.Source, t tenant.ID, whole ro
 		whole.To -= back
 	}
 	return nil
-}
-
-// namespacesIn returns the elements of a list as rollups write it, or else the value itself. A span has a list if its
-// copies disagree in their namespace (see trace.MergeCopies).
-func namespacesIn(value string) []string {
-	if strings.HasPrefix(value, "[") && strings.HasSuffix(value, "]") {
-		return strings.Split(value[1:len(value)-1], ",")
-	}
-	return []string{value}
 }

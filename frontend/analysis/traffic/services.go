@@ -61,6 +61,16 @@ func InNamespace(namespace string) string {
 	return "resource.service.namespace = " + strconv.Quote(namespace)
 }
 
+// K8sNamespaces returns the names in a k8s.namespace.name as rollups write it. That is a list if the copies of a span
+// disagree (see trace.MergeCopies). Such a span runs in each of them, but is redacted for every restricted user: never
+// decide by these names what a user may see.
+func K8sNamespaces(value string) []string {
+	if strings.HasPrefix(value, "[") && strings.HasSuffix(value, "]") {
+		return strings.Split(value[1:len(value)-1], ",")
+	}
+	return []string{value}
+}
+
 // Namespaces has the sorted namespaces of each service name. The lack of a namespace counts as one.
 type Namespaces map[string][]string
 
