@@ -131,24 +131,17 @@ func (q *query) followLinks(ctx context.Context, round []*linking) error {
 }
 
 // takeCounted adds the links of a part to others, without those of duplicates. The links of a merged span take the place
-// of those of its copies, in the first part whose copy has any.
+// of those of its copies, in the first part whose copy is among the rollups.LinkingRows.
 func (q *query) takeCounted(ctx context.Context, to *rollups.Links, l *linking, into *rollups.Table) error {
 	elsewhere, differing, err := q.set.CountedElsewhere(ctx, l.part, l.links.Linking())
 	if err != nil {
 		return err
 	}
 	to.Take(l.links, elsewhere, into)
-	gather := func(ctx context.Context, b storage.Batch) (*rollups.Links, error) {
-		links := new(rollups.Links)
-		return links, links.Gather(ctx, 0, b, storage.FullBitmap(b.Rows()))
-	}
-	linkingRows := func(ctx context.Context, b storage.Batch) ([]uint32, error) {
-		links, err := gather(ctx, b)
-		return links.Rows(), err
-	}
-	return q.set.EachMergedIn(ctx, l.part, differing, linkingRows, func(ctx context.Context, b storage.Batch) error {
-		links, err := gather(ctx, b)
-		to.Take(links, nil, into)
+	return q.set.EachMergedIn(ctx, l.part, differing, rollups.LinkingRows, func(ctx context.Context, b storage.Batch) error {
+		var links rollups.Links
+		err := links.Gather(ctx, 0, b, storage.FullBitmap(b.Rows()))
+		to.Take(&links, nil, into)
 		return err
 	})
 }

@@ -85,8 +85,8 @@ type linkEnd struct {
 // linkBytes is the estimated size of a link and its target.
 const linkBytes = 512
 
-// Bytes estimates the size of the links.
-func (l *Links) Bytes() int64 { return int64(len(l.links)) * linkBytes }
+// Bytes estimates the size of the links. It is 0 only if Linking is empty too.
+func (l *Links) Bytes() int64 { return int64(len(l.links)*linkBytes + len(l.linking)*len(trace.ID{})) }
 
 var linkTraces, linkSpans = storage.Field{Of: storage.OfLinkTrace}, storage.Field{Of: storage.OfLinkSpan}
 
@@ -127,6 +127,9 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 		return err
 	}
 	places := tracesWith(own, linking)
+	for _, at := range places {
+		l.linking = append(l.linking, own.IDs[at])
+	}
 	rules, err := derived.FromContext(ctx)
 	if err != nil {
 		return err
@@ -154,10 +157,7 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 		}
 		id, inFew := own.IDs[places[k]], row-int(own.First[places[k]])+int(there.First[in[k]])
 		from, links := c.linkEnd(inFew), linksOf(storage.ValueAt(traces, row).List, storage.ValueAt(spans, row).List)
-		if links = c.targetsOf(inFew, id, from, links); len(links) > 0 {
-			l.linking = append(l.linking, id)
-		}
-		for _, to := range links {
+		for _, to := range c.targetsOf(inFew, id, from, links) {
 			to.from, to.batch, to.row = from, int32(n), int32(row)
 			l.links = append(l.links, to)
 		}
@@ -226,7 +226,8 @@ func tracesWith(t *storage.TraceRows, rows storage.Bitmap) (places []uint32) {
 	return places
 }
 
-// Linking returns the trace of each span whose links were gathered.
+// Linking returns the traces in which Gather has seen LinkingRows. Such a row may count only once it is merged with its
+// copies.
 func (l *Links) Linking() []trace.ID { return l.linking }
 
 // Take adds the links of another Links, with any targets found so far, to be counted in the table into.

@@ -1,17 +1,19 @@
 package rollups
 
 import (
-	"slices"
+	"context"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Rows returns the ascending rows whose links were gathered. Gather must have got one batch.
-func (l *Links) Rows() (rows []uint32) {
-	for i := range l.links {
-		rows = append(rows, uint32(l.links[i].row))
+// LinkingRows returns the rows that Gather considers. A merged span is among them only if one of its copies is.
+func LinkingRows(ctx context.Context, b storage.Batch) (rows []uint32, err error) {
+	linking, err := linkingRows(ctx, b, storage.FullBitmap(b.Rows()))
+	for row := range linking.Each {
+		rows = append(rows, uint32(row))
 	}
-	return slices.Compact(rows)
+	return rows, err
 }
 
 // Forget undoes Find and Claim for the links into a trace. It needs Sort.
