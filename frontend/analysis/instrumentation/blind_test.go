@@ -341,13 +341,7 @@ var blindSpots = []struct {
 func TestBlindSpots(t *testing.T) {
 	for _, scene := range blindSpots {
 		t.Run(scene.name, func(t *testing.T) {
-			s := newSite(t)
-			scene.plant(s)
-			s.Push(tenant.Single, s.rng.IntN(2) == 0)
-			got := s.check("pay")
-			if summary(got) != scene.want {
-				t.Fatalf("got %q, want %q", summary(got), scene.want)
-			}
+			s, got := checkScene(t, scene.plant, scene.want)
 			for _, n := range got {
 				remedies := strings.Join(slices.Concat(n.Statements, n.Roles, n.Outcomes), "\n")
 				if !strings.Contains(remedies, scene.remedy) || len(n.Examples) == 0 || n.Harm == "" || n.Remedy == "" {

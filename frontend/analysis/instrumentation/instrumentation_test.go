@@ -399,16 +399,23 @@ var scenes = []struct {
 	}, "missing-parent 14"},
 }
 
+// checkScene plants some spans, and returns the notices of the service pay. They must have a summary.
+func checkScene(t *testing.T, plant func(*site), want string) (*site, []Notice) {
+	t.Helper()
+	s := newSite(t)
+	plant(s)
+	s.Push(tenant.Single, s.rng.IntN(2) == 0)
+	got := s.check("pay")
+	if summary(got) != want {
+		t.Fatalf("got %q, want %q", summary(got), want)
+	}
+	return s, got
+}
+
 func TestScenes(t *testing.T) {
 	for _, scene := range scenes {
 		t.Run(scene.name, func(t *testing.T) {
-			s := newSite(t)
-			scene.plant(s)
-			s.Push(tenant.Single, s.rng.IntN(2) == 0)
-			got := s.check("pay")
-			if summary(got) != scene.want {
-				t.Errorf("got %q, want %q", summary(got), scene.want)
-			}
+			_, got := checkScene(t, scene.plant, scene.want)
 			for _, n := range got {
 				if len(n.Examples) == 0 || !strings.HasPrefix(n.Title, fmt.Sprint(n.Count, " ")) || n.Harm == "" || n.Remedy == "" {
 					t.Errorf("incomplete notice: %+v", n)
