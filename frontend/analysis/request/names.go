@@ -47,6 +47,12 @@ func (s *span) isNamedGateway() bool {
 	return dialect.NamesGateway(label) || dialect.NamesGateway(strings.ToLower(s.operation))
 }
 
+// reachesOwnApplication reports whether a proxy has handed a request to the application beside it, and to no other host.
+func (s *span) reachesOwnApplication() bool {
+	upstream := s.attribute(dialect.ProxyCallee)
+	return upstream != "" && upstream != "-" && dialect.CalleeIn(upstream) == ""
+}
+
 func (s *span) first(keys semconv.Fact) string {
 	for _, key := range keys {
 		if text := s.attribute(key); text != "" {

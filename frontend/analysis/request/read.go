@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/origin"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -30,7 +31,7 @@ var Condition = func() string {
 
 // Fields lists what a search must select for InMatches.
 var Fields = origin.LinkFields + ", kind, resource.service.name, span:operation, span:class, " + spans.OutcomeFields + ", " +
-	semconv.Fields(semconv.Fact{semconv.HTTPRoute}, semconv.Target, storeKeys, semconv.HTTPStatus, semconv.RPCStatus)
+	semconv.Fields(semconv.Fact{semconv.HTTPRoute, dialect.ProxyCallee}, semconv.Target, storeKeys, semconv.HTTPStatus, semconv.RPCStatus)
 
 // InMatches applies the rule to the spans of one trace that a search has listed. ok is false if none is a root.
 func InMatches(list []spans.Span, outcomeOf func(i int) derived.Outcome) (_ Choice, ok bool) {

@@ -237,8 +237,11 @@ func lastOf(list []*span) *span {
 // Otherwise it is an application without a router, whose callees serve other requests.
 func (s *span) passesOn(server *span, calls []*span) bool {
 	own, forwarded := s.path(), server.path()
-	if s.isProxy() || isSamePath(own, forwarded) {
+	if isSamePath(own, forwarded) {
 		return true
+	}
+	if s.isProxy() { // the calls below a sidecar are those of its application, if that sends no spans
+		return !s.reachesOwnApplication() || !calls[0].calls()
 	}
 	areAttempts := !slices.ContainsFunc(calls, func(o *span) bool { return o.operation != calls[0].operation || o.path() != calls[0].path() })
 	mayBeSamePath := own == "" || forwarded == "" && server.mayServe(own)

@@ -39,3 +39,30 @@ func TestRPCIsTheRequestOnlyAtItsPath(t *testing.T) {
 		}
 	}
 }
+
+// A gateway's 200 hides no failure. That of a sidecar is the answer of its application, which has handled a failed call.
+func TestSidecarOfASilentApplicationCarriesNothing(t *testing.T) {
+	for upstream, want := range map[string]derived.Outcome{
+		"inbound|8080||": derived.OutcomeOK,
+		"outbound|8080||reviews.shop.svc.cluster.local": derived.OutcomeFailed,
+	} {
+		proxy := func(index int, service string, kind ptrace.SpanKind, outcome derived.Outcome, path string) span {
+			attributes := map[string]string{"url.path": path, "upstream_cluster": upstream}
+			return span{
+				index: index, service: service, operation: "GET " + path, kind: kind, class: derived.ClassProxy, outcome: outcome,
+				start: uint64(index+1) * 1e6, end: uint64(100-index) * 1e6, attribute: func(key string) string { return attributes[key] },
+			}
+		}
+		chain := []span{
+			proxy(0, "web", ptrace.SpanKindServer, derived.OutcomeOK, "/product"),
+			proxy(1, "web", ptrace.SpanKindClient, derived.OutcomeFailed, "/reviews"),
+			proxy(2, "reviews", ptrace.SpanKindServer, derived.OutcomeFailed, "/reviews"),
+		}
+		chain[1].class = derived.ClassOther
+		var tree spans.Tree
+		tree.Link(len(chain), func(i int) int { return i - 1 })
+		if got := (chooser{&tree, func(i int) *span { return &chain[i] }}).choose(0); got.Outcome != want {
+			t.Errorf("a request for %s is %+v, want the outcome %s", upstream, got.Summary, want)
+		}
+	}
+}
