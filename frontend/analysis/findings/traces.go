@@ -33,11 +33,11 @@ const (
 )
 
 // allSpans selects the fields that are read of each span.
-var allSpans = "{ } | select(" + request.Fields + ", span:parentID, resource.service.namespace, " +
+var allSpans = "{ } | select(" + semconv.Fields(semconv.Callee) + ", " + request.Fields + ", span:parentID, resource.service.namespace, " +
 	"resource." + semconv.K8sPod + ", resource." + semconv.HostName + ", resource." + semconv.ServiceVersion + ", " +
 	"resource." + semconv.K8sNode + ", " +
 	"span." + coldStartKey + ", " + spans.SaidFields + ", " + errorFields + ", " +
-	semconv.Fields(semconv.Callee, semconv.URL, semconv.RPCSystem) + ")"
+	semconv.Fields(semconv.URL, semconv.RPCSystem) + ")"
 
 const (
 	coldStartKey = "faas.coldstart"
@@ -81,8 +81,6 @@ type span struct {
 	// carries is set for the spans above the request of the trace, and endsRequest for the one that gives it its outcome.
 	// isMadeGood is set for a failure in spite of which that request has succeeded. See package request.
 	carries, endsRequest, isMadeGood bool
-	// hiddenBy is set for a request with a 5xx whose root has not failed.
-	hiddenBy *carrier
 	// errorText is the first that it has of errorFields, and instance its pod or host.
 	errorText, instance, node, version string
 	// name, peer and words are as in origin.Span.
@@ -177,10 +175,7 @@ func (s *span) failsEntry() bool {
 }
 
 // failsRequest reports whether a span has failed its request, whatever the spans above it say.
-func (s *span) failsRequest() bool {
-	hadFallback := s.hiddenBy != nil && s.hiddenBy.passesErrorsOn
-	return s.failed && (s.decides || s.endsRequest && !hadFallback) && !s.isMadeGood
-}
+func (s *span) failsRequest() bool { return s.failed && (s.decides || s.endsRequest) && !s.isMadeGood }
 
 // holdsUpEntry reports whether the end of a span decides when its entry point ends: no call that runs beside it, or
 // beside one of its ancestors, ends later.
@@ -241,8 +236,6 @@ type sample struct {
 	stalls  []stall
 	drains  []*episode // see drainsAmong
 	tree    spans.Tree // of the trace that is being added
-
-	carriers map[string]*carrier // by service
 }
 
 func newSample(fl *fleet) *sample {
@@ -393,7 +386,7 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 	for i := range all {
 		all[i].failIfDropped()
 	}
-	sm.markRequest(all, spans.In(t))
+	markRequest(all, spans.In(t))
 	for i := range all {
 		all[i].awaited = all[i].isAwaited()
 	}
@@ -409,30 +402,13 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 	sm.traces[t.ID] = all
 }
 
-// carrier is what a sample shows of a service whose root spans carry requests.
-type carrier struct {
-	// passesErrorsOn is set if it has failed with a 5xx of a request. Another answer to such a request is then a fallback.
-	passesErrorsOn bool
-}
-
 // markRequest tells the spans of a trace their part in its request. list has the same spans.
-func (sm *sample) markRequest(all []span, list []spans.Span) {
+func markRequest(all []span, list []spans.Span) {
 	c, ok := request.InMatches(list, func(i int) derived.Outcome { return all[i].outcome })
 	if !ok {
 		return
 	}
 	all[c.Ended].endsRequest = true
-	if root := &all[c.Root]; c.Span != c.Root && c.Code.IsServerError() {
-		if sm.carriers == nil {
-			sm.carriers = map[string]*carrier{}
-		}
-		own := cmp.Or(sm.carriers[root.service.Name], &carrier{})
-		own.passesErrorsOn = own.passesErrorsOn || root.failed
-		sm.carriers[root.service.Name] = own
-		if !root.failed {
-			all[c.Ended].hiddenBy = own
-		}
-	}
 	for s := all[c.Span].parent; s != nil; s = s.parent {
 		s.carries = true
 	}

@@ -4,12 +4,17 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"testing"
 	"time"
 
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
 	"github.com/clewtrace/clew/internal/loadgen"
 	"github.com/clewtrace/clew/internal/loadgen/harmless"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
@@ -22,7 +27,7 @@ func TestOrdinaryLifeChangesNoVerdict(t *testing.T) {
 	plain := NewTraffic(seed, 18*time.Minute)
 	plain.SpansPerSecond = 16
 	fault := visibleFault(rng, plain.Origin)
-	report := plain.Run(t, fault)
+	report := runWithoutFallbacks(t, plain, fault)
 	if report.Faults[0].Verdict != Right {
 		t.Fatalf("without changes:\n%v", report)
 	}
@@ -39,7 +44,7 @@ func TestOrdinaryLifeChangesNoVerdict(t *testing.T) {
 			if calm := changed.Run(t); calm.Totals.Messages > 0 {
 				t.Errorf("messages in calm traffic:\n%v", calm)
 			}
-			faulty := changed.Run(t, fault)
+			faulty := runWithoutFallbacks(t, changed, fault)
 			got := faulty.Faults[0].Incident()
 			if faulty.Faults[0].Verdict != Right || got.Blame() != want.Blame() || faulty.Totals.Needless > report.Totals.Needless {
 				t.Fatalf("want only %s blamed:\n%v", want.Blame(), faulty)
@@ -67,13 +72,78 @@ func TestRestOfARenamedEnvironmentPagesNoSecondTime(t *testing.T) {
 // With this seed, a few clients leave during the fault, and the sample of its calls counts many requests twice.
 func TestClientsThatLeaveDoNotInflateTheHarm(t *testing.T) {
 	const seed = 1747816742
-	const failedRequests = 34 // the root spans with an error, and without the response flag DC
+	const failedRequests = 47 // those that storefront or the proxy in front of it fails, without the response flag DC
 	traffic := NewTraffic(seed, 18*time.Minute)
 	traffic.SpansPerSecond = 16
 	traffic.Changes = []harmless.Change{harmless.SidecarsSameName}
-	r := traffic.Run(t, visibleFault(rand.New(rand.NewPCG(seed, 0)), traffic.Origin))
+	r := runWithoutFallbacks(t, traffic, visibleFault(rand.New(rand.NewPCG(seed, 0)), traffic.Origin))
 	if got := harmed(r.Faults[0].Incident()); math.Abs(got-failedRequests) > failedRequests/10.0 {
 		t.Errorf("%.0f requests were harmed, want %d", got, failedRequests)
+	}
+}
+
+// runWithoutFallbacks is Traffic.Run with a proxy at the edge that passes every failure on. The generator's answers 200 to
+// some. Those requests have failed too, but once only its sidecar sends spans, that answer looks like an application's fallback.
+func runWithoutFallbacks(t *testing.T, traffic Traffic, fault loadgen.Fault) *Report {
+	t.Helper()
+	changes := traffic.Changes
+	traffic.Changes = nil
+	r, err := traffic.Record(fault)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pushed := make([]ptrace.Traces, len(r.Pushes))
+	var ofEdge []ptrace.Span
+	for i, push := range r.Pushes {
+		if pushed[i], err = new(ptrace.ProtoUnmarshaler).UnmarshalTraces(push.OTLP); err != nil {
+			t.Fatal(err)
+		}
+		ofEdge = append(ofEdge, spansOfService(pushed[i], "edge")...)
+	}
+	passFailuresOn(ofEdge)
+	for i := range r.Pushes {
+		if r.Pushes[i].OTLP, err = new(ptrace.ProtoMarshaler).MarshalTraces(pushed[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if r, err = r.With(traffic.Seed, changes...); err != nil {
+		t.Fatal(err)
+	}
+	return Run(t, r, Options{})
+}
+
+func spansOfService(traces ptrace.Traces, service string) (found []ptrace.Span) {
+	for _, resource := range traces.ResourceSpans().All() {
+		if name, ok := resource.Resource().Attributes().Get("service.name"); !ok || name.Str() != service {
+			continue
+		}
+		for _, scope := range resource.ScopeSpans().All() {
+			for _, s := range scope.Spans().All() {
+				found = append(found, s)
+			}
+		}
+	}
+	return found
+}
+
+// passFailuresOn answers 502 to each request of a proxy whose call has failed.
+func passFailuresOn(ofProxy []ptrace.Span) {
+	hasFailedCall := map[pcommon.SpanID]bool{}
+	for _, s := range ofProxy {
+		if s.Kind() == ptrace.SpanKindClient && s.Status().Code() == ptrace.StatusCodeError {
+			hasFailedCall[s.ParentSpanID()] = true
+		}
+	}
+	for _, s := range ofProxy {
+		if !hasFailedCall[s.SpanID()] || s.Status().Code() == ptrace.StatusCodeError {
+			continue
+		}
+		s.Status().SetCode(ptrace.StatusCodeError)
+		for _, key := range semconv.HTTPStatus {
+			if code, ok := s.Attributes().Get(key); ok {
+				code.SetInt(http.StatusBadGateway)
+			}
+		}
 	}
 }
 
