@@ -36,6 +36,8 @@ var edgesBeyondSpans = map[string]edgeMiss{
 	"spring-boot4-otel-conventions/orders>postgresql": {to: "postgres"},
 	"axum-plain/kiosk>stock":                          {to: "localhost:8002"}, // the callee begins another trace
 
+	// Dramatiq marks every run as successful.
+	"dramatiq/mails>worker": {failed: -7},
 	// Nothing marks the streams of gRPC.
 	"agent-webflux-grpc/quotes>pricer": {calls: 3},
 	"gin-grpc/trips>places":            {calls: 2},

@@ -265,8 +265,9 @@ var provokedIn = map[string][]provoked{
 	"spring-graphql-agent": {{"shop", "INTERNAL_ERROR", ""}, ofPayments}, // Spring hides the exception from the agent
 
 	"bullmq":           ofMails,
-	"bullmq-5":         {{"worker", "", ""}}, // it records no exception
+	"bullmq-5":         ofMails,
 	"bullmq-appsignal": ofMails,
+	"dramatiq":         ofMails,
 	"river":            ofMails,
 	"river-links":      ofMails,
 	"rq":               ofMails,

@@ -16,6 +16,8 @@ import (
 
 // wantedNotices has the notices about requests that a service of a recording deserves. All other set-ups are right.
 var wantedNotices = map[string][]string{
+	// Dramatiq marks every run as successful.
+	"dramatiq/worker":      {"hidden-failures"},
 	"fastapi-python-m/api": {"one-trace"},
 	// These take all jobs at one endpoint.
 	"bullmq/web": {"one-operation"}, "bullmq-5/web": {"one-operation"}, "bullmq-appsignal/web": {"one-operation"},

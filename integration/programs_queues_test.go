@@ -21,13 +21,14 @@ var lagsBeyondSpans = map[string]struct {
 	seconds float64 // beyond lagTolerance
 }{
 	// Nothing says for how long the 5 delayed jobs were delayed, so they are left out.
-	"bullmq":   {runs: -5},
-	"bullmq-5": {runs: -5},
+	"bullmq/mails":   {runs: -5},
+	"bullmq-5/mails": {runs: -5},
+	"dramatiq/mails": {runs: -5},
 	// Each of the 5 retries says when it was due. These times are rounded down to seconds.
-	"river":       {runs: 5, seconds: 1},
-	"river-links": {runs: 5},
+	"river/river":       {runs: 5, seconds: 1},
+	"river-links/river": {runs: 5},
 	// Each retry is published again.
-	"rq": {runs: 5},
+	"rq/mails": {runs: 5},
 }
 
 // lagTolerance is in seconds. A program measures a little outside of its spans.
@@ -56,9 +57,9 @@ func (r programPages) checkQueues(truthFile string) {
 			r.Errorf("the program has no edge %+v", got)
 		}
 	}
-	miss := lagsBeyondSpans[r.program]
-	isNear := func(got, want float64) bool { return math.Abs(got-want) <= lagTolerance+miss.seconds }
 	for _, want := range truth.Queues {
+		miss := lagsBeyondSpans[r.program+"/"+want.Name]
+		isNear := func(got, want float64) bool { return math.Abs(got-want) <= lagTolerance+miss.seconds }
 		if !slices.Contains(graph.Nodes, graphNode{want.Name, "queue"}) {
 			r.Errorf("the map has %v, and no queue %s", graph.Nodes, want.Name)
 		}

@@ -44,12 +44,12 @@ type serviceTruth struct {
 var beyondSpans = map[string]struct{ failed, refused int }{
 	// Koa records its default of 404 for a request whose client has left.
 	"fastify-koa/pricing": {refused: 3},
+	// Dramatiq marks every run as successful.
+	"dramatiq/worker": {failed: -7},
 	// The handler answers 500 to a client that has left.
 	"gin-grpc/trips": {failed: 2},
 	// In gqlgen's spans, bad input looks like any other error.
 	"gqlgen/shop": {failed: 9, refused: -9},
-	// Strawberry marks no span for a document that it rejects.
-	"strawberry/shop": {refused: -10},
 }
 
 // TestRealPrograms sends the recordings of real programs, and compares each service with what the driver has counted.

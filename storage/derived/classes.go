@@ -20,7 +20,7 @@ const (
 
 	ClassNested    Class = "nested"    // a SERVER span whose parent is in the same process
 	ClassFramework Class = "framework" // a framework's SERVER span, whose parent may be in the same process
-	ClassDelivery  Class = "delivery"  // a receive span that continues the trace of its message, and so began after the wait
+	ClassDelivery  Class = "delivery"  // a span of a message that another may process: a receive span in its trace, or a framework's run
 
 	ClassProxy      Class = "proxy"       // a proxy passes on a call or a message that it has received
 	ClassProxyReply Class = "proxy-reply" // a proxy answers a call by itself
@@ -58,6 +58,8 @@ func KindOf(f Facts, kind int32) int32 {
 	switch {
 	case f.Has(Serves):
 		return int32(ptrace.SpanKindServer)
+	case f.Has(Produces):
+		return int32(ptrace.SpanKindProducer)
 	case f.Has(Consumes):
 		return int32(ptrace.SpanKindConsumer)
 	}
@@ -94,6 +96,8 @@ func classOfConsumer(f Facts, hasParent bool) Class {
 		return ClassWait
 	case f.Has(Proxy) && !f.Has(Receive):
 		return ClassProxy
+	case f.Has(Wraps):
+		return ClassDelivery
 	case !f.Has(Receive):
 		return ClassMessage
 	case hasParent && !f.Has(LocalParent):

@@ -156,6 +156,18 @@ func RunTerms() []string {
 	return systemTerms(func(d *dialect.Dialect, _ string) bool { return slices.ContainsFunc(d.Means, consumes) })
 }
 
+// SenderTerms returns the TraceQL conditions for the spans that only a dialect makes producers, or for their children.
+func SenderTerms(ofChildren bool) (alternatives []string) {
+	for d := range dialect.Current().Giving(dialect.Produces) {
+		condition := joined(termsOf(d), "&&")
+		if ofChildren {
+			condition = toParent.Replace(condition)
+		}
+		alternatives = append(alternatives, condition)
+	}
+	return alternatives
+}
+
 func systemTerms(wanted func(d *dialect.Dialect, system string) bool) (alternatives []string) {
 	for d, m := range dialect.Current().Giving(storage.Field{Of: storage.OfSpan, Key: "messaging.system"}) {
 		if m.Key == "" && wanted(d, m.Value.Text) {
@@ -172,7 +184,7 @@ func termsOf(d *dialect.Dialect) (terms []string) {
 	return terms
 }
 
-// termOf takes the tests that a dialect for a stage or a messaging system may have. None is inverted, or is of the
+// termOf takes the tests that a dialect for a stage, a producer or a messaging system may have. None is inverted, or is of the
 // resource, the events or the status message.
 func termOf(t dialect.Test) string {
 	switch t.Field.Of {

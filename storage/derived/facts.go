@@ -75,6 +75,11 @@ const (
 	// Delivered marks a SERVER span in which a proxy or a broker hands over a message. It too is only in rollups of operations.
 	Delivered Facts = 1 << 50
 
+	Produces Facts = 1 << 51 // the span stands for a PRODUCER span, although it has another kind
+	Beside   Facts = 1 << 52 // it sends or runs a job whose work lies below the sender, beside the run
+	Wraps    Facts = 1 << 53 // it sends or runs a framework's job, which the framework's backend may record too
+	Backend  Facts = 1 << 54 // it sends or runs a job in such a backend
+
 	// FactsOfFormat6 are the facts of version 1.
 	FactsOfFormat6 = Failed - 1
 	// InexactFacts are the marks of counts whose spans may have other facts under the rules of the query.

@@ -29,12 +29,16 @@ const (
 	timedOut
 
 	actsAsServer
+	actsAsProducer
 	actsAsConsumer
 	isMount
 	isWholeProbe
 	isStep
 	isOwn
 	isLate
+	worksBeside
+	wrapsBackend
+	isBackend
 
 	hasRoute
 	hasOwnRoute // it is no catch-all
@@ -74,6 +78,10 @@ var roleTests = []signTest{
 	traitTest(dialect.Step, isStep),
 	traitTest(dialect.Own, isOwn),
 	traitTest(dialect.Late, isLate),
+	jobTraitTest(dialect.Produces, actsAsProducer),
+	jobTraitTest(dialect.Beside, worksBeside),
+	jobTraitTest(dialect.Wraps, wrapsBackend),
+	jobTraitTest(dialect.Backend, isBackend),
 
 	// How well it names a request.
 	{fields: ofSpan("http.route"), on: isServer, read: inText(signsOfOwnRoute)},
@@ -90,6 +98,12 @@ func traitTest(trait storage.Field, s signs) signTest {
 	return signTest{fields: []storage.Field{trait}, on: anyKind, read: present(s), onDemand: true}
 }
 
+func jobTraitTest(trait storage.Field, s signs) signTest {
+	t := traitTest(trait, s)
+	t.on = isProducer | isConsumer
+	return t
+}
+
 // roles returns the facts that say what a span stands for.
 func (e evidence) roles() Facts {
 	s := e.meaning
@@ -97,7 +111,11 @@ func (e evidence) roles() Facts {
 	isRPCServer := s.has(isServer) && s.has(hasRPC)
 	isRouted := s.has(hasOwnRoute|namedByRoute) && !s.has(isMount)
 	return Serves.when(s.has(actsAsServer)) |
+		Produces.when(s.has(actsAsProducer)) |
 		Consumes.when(s.has(actsAsConsumer)) |
+		Beside.when(s.has(worksBeside)) |
+		Wraps.when(s.has(wrapsBackend)) |
+		Backend.when(s.has(isBackend)) |
 		RemoteParent.when(s.has(actsAsServer) && e.work.has(signs(RemoteParent)) && !isRoot) |
 		HealthPath.when(s.has(isWholeProbe) && isRoot) |
 		Step.when(s.has(isStep) && isRoot) |

@@ -43,8 +43,9 @@ const ofTrait storage.FieldOf = 240
 
 // The traits are fields for what the conventions have no attribute for. Unless a comment says otherwise, they are true or missing.
 var (
-	// Serves and Consumes accompany a kind that was changed to SERVER or CONSUMER.
+	// Serves, Produces and Consumes accompany a kind that was changed to SERVER, PRODUCER or CONSUMER.
 	Serves   = trait("serves")
+	Produces = trait("produces")
 	Consumes = trait("consumes")
 	// Calls says that an INTERNAL span stands for a call, of which the CLIENT spans below it are attempts.
 	Calls = trait("calls")
@@ -64,6 +65,8 @@ var (
 	Late = trait("late")
 	// Executes says that the span is that of a GraphQL operation.
 	Executes = trait("executes")
+	// Resolves says that an operation has a span for each resolver that it runs, and that its document needs one.
+	Resolves = trait("resolves")
 	// Blame says what the error of a GraphQL operation, a resolver or a call is, such as Unhandled. Only GraphQL depends on it.
 	Blame = trait("blame")
 	// Stage has the name of a stage, such as "part".

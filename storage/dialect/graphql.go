@@ -59,6 +59,14 @@ var graphQLSpans = []Dialect{
 		Means:   []Meaning{sets(fieldPath, "result")},
 	},
 	{
+		Library: "Strawberry marks no span for a document that it rejects, and has none for introspection or a subscription", Shown: "strawberry",
+		When: []Test{
+			has("query"), scope("strawberry"), isServer,
+			not(has("query", "*__schema*", "*__type(*", "*__type (*", "*{__typename}*", "*{ __typename }*", "*__typename\n}", "*__typename\n}\n", "subscription*", "*\nsubscription*")),
+		},
+		Means: []Meaning{is(Resolves)},
+	},
+	{
 		Library: "Pothos records a resolver's error without a status",
 		Shown:   "https://github.com/hayes/pothos/tree/main/packages/tracing-opentelemetry",
 		When:    []Test{named("graphql.resolve"), not(libraryScopes), event("exception")},
@@ -132,13 +140,26 @@ var graphQLErrors = []Dialect{
 	},
 	{
 		Library: "Envelop has the errors of a result as JSON: a code of the server", Shown: envelop,
-		When:  []Test{has("graphql.execute.operationType"), thrownWith(`*"code":"INTERNAL_SERVER_ERROR"*`, "*Cannot return null for non-nullable*")},
+		When:  []Test{has("graphql.execute.operationType"), thrownWith(`*"code":"INTERNAL_SERVER_ERROR"*`)},
 		Means: []Meaning{blames(Unhandled)},
 	},
 	{
-		Library: "Envelop has the errors of a result as JSON: any other code", Shown: envelop,
-		When:  []Test{has("graphql.execute.operationType"), thrownWith(`*"code":*`)},
+		Library: "Envelop has the errors of a result as JSON: the words of the executor, of JavaScript or of a masked error", Shown: envelop,
+		When: []Test{has("graphql.execute.operationType"), thrownWith(
+			"*Cannot return null for non-nullable*", "*Cannot read properties of *", "*Cannot set properties of *", "*Cannot destructure *",
+			`* is not a function"*`, `* is not defined"*`, `* is not iterable*`, `*"Unexpected error."*`,
+		)},
+		Means: []Meaning{blames(Unhandled)},
+	},
+	{
+		Library: "Envelop has the errors of a result as JSON: any other code, or a variable that does not fit", Shown: envelop,
+		When:  []Test{has("graphql.execute.operationType"), thrownWith(`*"code":*`, `[{"message":"Variable \"$*`)},
 		Means: []Meaning{blames(Deliberate)},
+	},
+	{
+		Library: "Envelop gives all other errors one type", Shown: envelop,
+		When:  []Test{has("graphql.execute.operationType"), thrown("graphql.execute.error")},
+		Means: []Meaning{blames(Unclear)},
 	},
 	{
 		Library: "Hive Gateway lists the codes of the errors: one of the server", Shown: hiveGateway,

@@ -8,6 +8,7 @@ const (
 	gqlgenOperation  = "Server Pay | gql.request.query={a} | gql.resolver.hasError=true"
 	hiveExecution    = "Internal graphql.execute | hive.graphql.error.count=1 | event.exception.type=GraphQLError"
 	chocolateRequest = "Internal mutation | scope: HotChocolate.Diagnostics | error.type=CARD_DECLINED"
+	strawberryQuery  = "Server GraphQL Query | scope: strawberry | query="
 	failedResolver   = "Internal graphql.resolve pay | language: nodejs | graphql.field.path=pay | error:"
 )
 
@@ -36,6 +37,11 @@ var _ = cases(
 		row:     "Ariadne",
 		matches: []string{"Internal await result | scope: ariadne | error: TypeError"},
 		misses:  []string{"Internal await result | scope: ariadne"},
+	},
+	rowCase{
+		row:     "Strawberry",
+		matches: []string{strawberryQuery + "{ cart { id __typename } }", strawberryQuery + "{\n  cart {\n    __typename\n  }\n}"},
+		misses:  []string{strawberryQuery + "{ __typename }", strawberryQuery + "{ __schema { types { name } } }", strawberryQuery + "subscription { price }"},
 	},
 	rowCase{
 		row:     "Pothos",
@@ -111,9 +117,22 @@ var _ = cases(
 		misses:  []string{envelopOperation + ` | event.exception.message=[{"message":"INTERNAL_SERVER_ERROR"}]`},
 	},
 	rowCase{
-		row:     "Envelop has the errors of a result as JSON: any",
-		matches: []string{envelopOperation + ` | event.exception.message=[{"message":"a","extensions":{"code":"DECLINED"}}]`},
-		misses:  []string{envelopOperation + ` | event.exception.message=[{"message":"no \"code\": a"}]`},
+		row:     "Envelop has the errors of a result as JSON: the words",
+		matches: []string{envelopOperation + ` | event.exception.message=[{"message":"Cannot read properties of undefined (reading 'id')","path":["pay"]}]`},
+		misses:  []string{envelopOperation + ` | event.exception.message=[{"message":"card declined","path":["pay"]}]`},
+	},
+	rowCase{
+		row: "Envelop has the errors of a result as JSON: any",
+		matches: []string{
+			envelopOperation + ` | event.exception.message=[{"message":"a","extensions":{"code":"DECLINED"}}]`,
+			envelopOperation + ` | event.exception.message=[{"message":"Variable \"$n\" got invalid value \"x\""}]`,
+		},
+		misses: []string{envelopOperation + ` | event.exception.message=[{"message":"no \"code\": a"}]`},
+	},
+	rowCase{
+		row:     "Envelop gives",
+		matches: []string{envelopOperation + ` | event.exception.type=graphql.execute.error | event.exception.message=[{"message":"card declined"}]`},
+		misses:  []string{envelopOperation + " | event.exception.type=TypeError"},
 	},
 	rowCase{
 		row:     "Hive Gateway lists the codes of the errors: one",
@@ -160,7 +179,7 @@ var _ = cases(
 	},
 	rowCase{
 		row:     "Any other exception",
-		matches: []string{failedResolver + " | event.exception.type=TypeError", envelopOperation + " | event.exception.type=graphql.execute.error"},
+		matches: []string{failedResolver + " | event.exception.type=TypeError"},
 		misses:  []string{failedResolver},
 	},
 )

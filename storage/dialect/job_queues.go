@@ -20,6 +20,15 @@ var (
 	Held = trait("held")
 )
 
+// The traits that say how the spans of one job belong together. They are true or missing.
+var (
+	// Beside marks both ends of a job whose work is recorded below the span that has sent it, beside the span of its run.
+	Beside = trait("beside")
+	// Wraps marks both ends of a framework's job whose backend may record it too. Backend marks those of such a backend.
+	Wraps   = trait("wraps")
+	Backend = trait("backend")
+)
+
 const (
 	messagingSystem    = "messaging.system"
 	messagingOperation = "messaging.operation.type"
@@ -30,12 +39,14 @@ const (
 	messagingQueue = "message_bus.destination"
 
 	bullQueue = "bullmq.queue.name"
+	rubyScope = "OpenTelemetry::Instrumentation::"
 
 	laravelQueues = "https://github.com/open-telemetry/opentelemetry-php-contrib/tree/main/src/Instrumentation/Laravel/src/Hooks/Illuminate"
 	messenger     = "https://github.com/open-telemetry/opentelemetry-php-contrib/blob/main/src/Instrumentation/Symfony/src/MessengerInstrumentation.php"
 	rubyLibraries = "https://github.com/open-telemetry/opentelemetry-ruby-contrib/tree/main/instrumentation"
 	hangfire      = "https://github.com/open-telemetry/opentelemetry-dotnet-contrib/tree/main/src/OpenTelemetry.Instrumentation.Hangfire"
 	arq           = "https://pypi.org/project/opentelemetry-instrumentation-arq/"
+	dramatiq      = "dramatiq"
 	taskiq        = "https://pypi.org/project/taskiq/"
 )
 
@@ -148,9 +159,14 @@ var jobQueues = []Dialect{
 		Means: []Meaning{sets(messagingSystem, "remoulade"), is(Held)},
 	},
 	{
-		Library: "Dramatiq's runs name no queue", Shown: "https://pypi.org/project/opentelemetry-instrumentor-dramatiq/",
+		Library: "Dramatiq sends a job in a SERVER span, which becomes the parent of the job's work", Shown: dramatiq,
+		When:  []Test{named("dramatiq.producer.*"), isServer},
+		Means: append([]Meaning{reads(messagingQueue, "queue_name"), is(Beside)}, asProducer...),
+	},
+	{
+		Library: "Dramatiq's runs name no queue, and have no spans below them", Shown: dramatiq,
 		When:  []Test{named("dramatiq.worker.WorkerThread"), isConsumer},
-		Means: []Meaning{sets(messagingSystem, "dramatiq")},
+		Means: []Meaning{sets(messagingSystem, "dramatiq"), reads(messageID, "message_id"), is(Held), is(Beside)},
 	},
 	{
 		Library: "arq adds a job in a CLIENT span, with an attribute of its own for the queue", Shown: arq,
@@ -178,8 +194,20 @@ var jobQueues = []Dialect{
 
 	// Ruby.
 	{
+		Library: "Active Job records a job that its backend records too, in a trace of its own", Shown: rubyLibraries,
+		When: []Test{
+			has("messaging.active_job.adapter.name", "sidekiq", "resque", "que", "delayed_job"), scope(rubyScope + "ActiveJob"), isEndOfQueue,
+		},
+		Means: []Meaning{is(Wraps)},
+	},
+	{
+		Library: "The backends of Active Job record its jobs like any other", Shown: rubyLibraries,
+		When:  []Test{scope(rubyScope+"Sidekiq", rubyScope+"Resque", rubyScope+"Que", rubyScope+"DelayedJob"), isEndOfQueue},
+		Means: []Meaning{is(Backend)},
+	},
+	{
 		Library: "Sidekiq and Que can trace their polls and heartbeats in INTERNAL spans", Shown: rubyLibraries,
-		When:  []Test{scope("OpenTelemetry::Instrumentation::Sidekiq", "OpenTelemetry::Instrumentation::Que"), isInternal},
+		When:  []Test{scope(rubyScope+"Sidekiq", rubyScope+"Que"), isInternal},
 		Means: []Meaning{asHousekeeping},
 	},
 

@@ -19,6 +19,8 @@ const (
 	ofBus      = ` | symfony.messenger.bus=Symfony\Component\Messenger\`
 	ofDoctrine = ` | symfony.messenger.transport=Symfony\Component\Messenger\Bridge\Doctrine\Transport\Doctrine`
 
+	activeJobRun = "Consumer default process | scope: OpenTelemetry::Instrumentation::ActiveJob | messaging.active_job.adapter.name=sidekiq"
+
 	hangfireRun = "Internal JOB Mailer.Send | scope: OpenTelemetry.Instrumentation.Hangfire | job.createdat=2027-01-08T10:00:00.0000000Z"
 )
 
@@ -71,6 +73,11 @@ var _ = cases(
 	rowCase{"Taskiq names no queue", []string{taskiqRun, "Producer send/mail | taskiq.action=send"}, []string{celeryRun}},
 	rowCase{"Taskiq leaves no status", []string{taskiqRun + " | taskiq.retry.reason=timed out"}, []string{taskiqRun + " | taskiq.retry_on_error=true"}},
 	rowCase{"Remoulade names no queue", []string{"Consumer remoulade/process | remoulade.action=run"}, []string{celeryRun}},
+	rowCase{
+		"Dramatiq sends a job",
+		[]string{"Server dramatiq.producer.mail | queue_name=mails"},
+		[]string{"Server POST /jobs | queue_name=mails", "Internal dramatiq.producer.mail"},
+	},
 	rowCase{"Dramatiq's runs", []string{"Consumer dramatiq.worker.WorkerThread"}, []string{"Server dramatiq.producer.mail", celeryRun}},
 	rowCase{"arq adds a job", []string{arqAdd}, []string{arqAdd + " | arq.job.queue= | error: Job with this ID already exists"}},
 	rowCase{"arq runs a job", []string{arqRun}, []string{arqAdd, "Server GET /jobs | arq.job.id=a1"}},
@@ -82,6 +89,12 @@ var _ = cases(
 	},
 	rowCase{"Middleware for Asynq", []string{"Consumer mail process | asynq.queue=default"}, []string{"Internal inspect | asynq.queue=default"}},
 
+	rowCase{
+		"Active Job records",
+		[]string{activeJobRun, activeJobRun + " | kind: Producer | messaging.active_job.adapter.name=resque"},
+		[]string{activeJobRun + " | messaging.active_job.adapter.name=solid_queue", activeJobRun + " | kind: Internal | name: default discard"},
+	},
+	rowCase{"The backends of Active Job", []string{"Consumer default process" + ofSidekiq}, []string{activeJobRun, "Internal Sidekiq::Launcher#heartbeat" + ofSidekiq}},
 	rowCase{
 		"Sidekiq and Que",
 		[]string{"Internal Sidekiq::Launcher#heartbeat" + ofSidekiq, "Internal Que::Poller#poll | scope: OpenTelemetry::Instrumentation::Que"},

@@ -30,6 +30,7 @@ var (
 	isError    = Test{Field: statusField, Values: []string{strconv.Itoa(storage.StatusError)}}
 
 	asServer   = []Meaning{{Field: kindField, Value: integer(int(ptrace.SpanKindServer))}, is(Serves)}
+	asProducer = []Meaning{{Field: kindField, Value: integer(int(ptrace.SpanKindProducer))}, is(Produces)}
 	asConsumer = []Meaning{{Field: kindField, Value: integer(int(ptrace.SpanKindConsumer))}, is(Consumes)}
 	asError    = Meaning{Field: statusField, Value: integer(storage.StatusError)}
 	noError    = Meaning{Field: statusField, Value: integer(int(ptrace.StatusCodeUnset))}

@@ -293,6 +293,8 @@ func (e *edgeCounter) countCall(from int, nodes []node, up, at int) {
 	case e.isHousekeeping(from+at, child):
 		e.judged.setRepeat(from + at)
 		e.countDelivery(from+outer, from+at, &nodes[outer], child, peer{role: naming.Settles})
+	case parent.kind == kindProducer && factsAt(e.facts, from+up).Has(derived.Beside): // the work of a run
+		e.countDelivery(from+outer, from+at, &nodes[outer], child, peer{role: naming.Settles})
 	case e.isOwnCall(from+up, parent, child):
 		e.judged.setRepeat(from + at)
 	case outer != up || mayRetry:

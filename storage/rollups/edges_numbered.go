@@ -52,7 +52,7 @@ func (e *edgeCounter) appendPickedNodes() {
 			p[1][i] = kindInternal
 		} else if e.standsForClient(int(row)) {
 			p[1][i] = kindClient
-		} else if facts := factsAt(e.facts, int(row)); facts.Has(derived.Serves | derived.Consumes) {
+		} else if facts := factsAt(e.facts, int(row)); facts.Has(derived.Serves | derived.Produces | derived.Consumes) {
 			p[1][i] = e.kindWith(facts, int(row), p[1][i])
 		}
 		e.nodes = append(e.nodes, node{})

@@ -16,9 +16,9 @@ const (
 	// callOutcomes are the outcomes that a call can have, apart from ok.
 	callOutcomes = derived.Failed | derived.Refused | derived.Cancelled
 	// edgeFacts are the facts that its calls can give an edge. Failed is not among them, because points count it.
-	edgeFacts = derived.ProbeFacts | derived.Blocking | derived.Proxy | derived.Refused | derived.Cancelled | derived.Dropped
+	edgeFacts = derived.ProbeFacts | derived.Blocking | derived.Proxy | derived.Refused | derived.Cancelled | derived.Dropped | derived.Wraps
 	// endFacts are those of its own facts that matter in an end of a call.
-	endFacts = derived.ProbeFacts | derived.Proxy | derived.OutcomeFacts | derived.CodeFacts | derived.RPC | derived.CarriesRPC
+	endFacts = derived.ProbeFacts | derived.Proxy | derived.OutcomeFacts | derived.CodeFacts | derived.RPC | derived.CarriesRPC | derived.Wraps
 )
 
 // factsOfEnd returns the endFacts among those of a row, with Blocking for a wait or a stream. s needs its kind.
@@ -59,7 +59,7 @@ func outcomeOfCall(caller, called *span) derived.Facts {
 
 // factsOfCall returns the edgeFacts of a call. toItself says that the edge goes from a service to the same.
 func factsOfCall(caller, called *span, toItself bool) derived.Facts {
-	facts := (caller.facts | called.facts) & (derived.ProbeFacts | derived.Blocking)
+	facts := (caller.facts | called.facts) & (derived.ProbeFacts | derived.Blocking | derived.Wraps)
 	if toItself {
 		facts |= caller.facts & derived.Proxy
 	}

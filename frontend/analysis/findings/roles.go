@@ -69,7 +69,7 @@ type sentOperation struct {
 }
 
 // traitFacts are those that sampled spans take from the rollups of their operations.
-const traitFacts = derived.Proxy | derived.Serves | derived.Consumes | derived.Stream | traffic.StandsIn
+const traitFacts = derived.Proxy | derived.Serves | derived.Produces | derived.Consumes | derived.Stream | traffic.StandsIn
 
 // addOperations adds the subjects of operations, and counts the requests of each service.
 func (fl *fleet) addOperations(operations []rollups.Series) {

@@ -18,9 +18,15 @@ type Job struct {
 	Due, Delay uint64
 	// MayBeHeld is dialect.Held.
 	MayBeHeld bool
+	// Produces is set for a sender of another kind than PRODUCER. IsSentByParent is set if such a parent has sent the job of a run.
+	Produces, IsSentByParent bool
+	Layer
 	// ID is the same in all attempts.
 	ID string
 }
+
+// Layer tells apart a framework and its backend, which both record a job.
+type Layer struct{ OfFramework, OfBackend bool }
 
 // The current and the earlier key of a message's ID.
 var (
@@ -31,7 +37,8 @@ var (
 // JobFields returns what a query must select for Span.Job. It includes the kind.
 func JobFields() string {
 	keys := []string{messageID.Key, oldMessageID.Key}
-	for _, f := range []storage.Field{dialect.Due, dialect.Delay, dialect.Held, messageID} {
+	traits := []storage.Field{dialect.Due, dialect.Delay, dialect.Held, dialect.Produces, dialect.Beside, dialect.Wraps, dialect.Backend}
+	for _, f := range append(traits, messageID) {
 		for d, m := range dialect.Current().Giving(f) {
 			keys = append(keys, m.Key)
 			for _, t := range d.When {
@@ -72,9 +79,11 @@ func attributesOf(keys []string) (fields []string) {
 func (s *Span) Job() Job {
 	meant := dialect.Current().Span(s.sent)
 	delay, _ := strconv.ParseFloat(meant(dialect.Delay).Text, 64)
+	has := func(trait storage.Field) bool { return meant(trait).Type != storage.None }
 	return Job{
 		Due: timeIn(meant(dialect.Due).Text), Delay: nanos(delay, time.Millisecond),
-		MayBeHeld: meant(dialect.Held).Type != storage.None, ID: cmp.Or(meant(messageID).Text, meant(oldMessageID).Text),
+		MayBeHeld: has(dialect.Held), ID: cmp.Or(meant(messageID).Text, meant(oldMessageID).Text),
+		Produces: has(dialect.Produces), IsSentByParent: has(dialect.Beside), Layer: Layer{has(dialect.Wraps), has(dialect.Backend)},
 	}
 }
 

@@ -12,7 +12,8 @@ import (
 )
 
 // SaidFields lists what a search must select for Span.Said.
-var SaidFields = "event:name, event." + errortext.LevelKey + ", event." + errortext.SummaryKey + ", " + semconv.Fields(semconv.ErrorTags)
+var SaidFields = "event:name, event." + errortext.LevelKey + ", event." + errortext.SummaryKey + ", event." + errortext.ReasonKey + ", " +
+	semconv.Fields(semconv.ErrorTags)
 
 // Said returns what a span says about its failure, apart from exceptions and the status.
 func (s *Span) Said() (said errortext.Span) {
@@ -29,6 +30,8 @@ func (s *Span) Said() (said errortext.Span) {
 			levels = append(levels, a.Value.S)
 		case errortext.SummaryKey:
 			summaries = append(summaries, a.Value.S)
+		case errortext.ReasonKey:
+			said.Reason = a.Value.S
 		default:
 			if n := slices.Index(semconv.ErrorTags, a.Name); n >= 0 {
 				said.Tags[n] = a.Value.S
@@ -52,6 +55,9 @@ func SaidBy(s ptrace.Span) (said errortext.Span) {
 			names = append(names, e.Name())
 			levels = appendText(levels, e.Attributes(), errortext.LevelKey)
 			summaries = appendText(summaries, e.Attributes(), errortext.SummaryKey)
+			if v, ok := e.Attributes().Get(errortext.ReasonKey); ok {
+				said.Reason = v.Str()
+			}
 		}
 	}
 	said.SetEvents(names, levels, summaries)

@@ -28,6 +28,7 @@ type call struct {
 	statement       *text
 	endpoint        *endpoint // nil in the previous period
 	failed, waits   bool
+	layer           spans.Layer
 	summarized      bool // it is from the sample of a querier, and has its final weight
 }
 
@@ -81,8 +82,15 @@ func (f *finder) callQuery(where string, s sample, withEntries bool) string {
 	if f.waits.needClass() {
 		list += ", span:class"
 	}
+	if f.Node.Kind == rollups.Queue {
+		list += ", " + spans.JobFields()
+	}
 	if withEntries {
-		selected = fmt.Sprintf("%[1]s || (%[1]s << { %[2]s })", selected, entrySpans)
+		entries := entrySpans
+		if f.Node.Kind == rollups.Queue { // addCalls takes a sender of any kind for a call
+			entries = fmt.Sprintf("(%s) && !(%s)", entries, traffic.Or(derived.SenderTerms(false)...))
+		}
+		selected = fmt.Sprintf("%[1]s || (%[1]s << { %[2]s })", selected, entries)
 		list += ", nestedSetLeft, nestedSetRight"
 	}
 	return fmt.Sprintf("%s | select(%s, %s)", selected, list, serviceFields)
@@ -185,7 +193,11 @@ func (f *finder) addCalls(c *calls, t *traceql.TraceMatch, matches []traceql.Spa
 		for len(above) > 0 && above[len(above)-1].Right < s.Left {
 			above = above[:len(above)-1]
 		}
-		if !consumers && s.Kind != ptrace.SpanKindClient && s.Kind != ptrace.SpanKindProducer {
+		var job spans.Job
+		if f.Node.Kind == rollups.Queue {
+			job = s.Job()
+		}
+		if !consumers && s.Kind != ptrace.SpanKindClient && s.Kind != ptrace.SpanKindProducer && !job.Produces {
 			above = append(above, s)
 			continue
 		}
@@ -193,7 +205,7 @@ func (f *finder) addCalls(c *calls, t *traceql.TraceMatch, matches []traceql.Spa
 		if !period.has(o.start) || !c.has(&o) {
 			continue
 		}
-		o.statement = c.texts.of(s)
+		o.statement, o.layer = c.texts.of(s), job.Layer
 		o.waits = len(f.waits) > 0 && f.waits.has(f.serviceOf(s).Name, s.Operation, derived.Class(s.AsText("span:class")))
 		if f.isCurrent(period) {
 			e := endpoint{service: f.serviceOf(s)}
@@ -210,4 +222,21 @@ func (f *finder) addCalls(c *calls, t *traceql.TraceMatch, matches []traceql.Spa
 		}
 		c.list = append(c.list, o)
 	}
+}
+
+// dropFrameworks leaves each job of a queue to the backend, if that has recorded any.
+func (f *finder) dropFrameworks(c *calls) {
+	if !slices.ContainsFunc(c.list, func(o call) bool { return o.layer.OfBackend }) {
+		return
+	}
+	failures := map[spans.Layer]int{}
+	for i := range c.list {
+		if c.list[i].failed {
+			failures[c.list[i].layer]++
+		}
+	}
+	if failures[spans.Layer{OfFramework: true}] > failures[spans.Layer{OfBackend: true}] {
+		f.report("The list lacks the failures that a framework has handled without its queue's library. The map and the worker's page count them.")
+	}
+	c.list = slices.DeleteFunc(c.list, func(o call) bool { return o.layer.OfFramework })
 }

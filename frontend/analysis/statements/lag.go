@@ -174,8 +174,8 @@ func (f *finder) readMessages(ctx context.Context, d *deliveries, period Period,
 	}
 	for i, where := range conditions {
 		why, err := f.run(ctx, search{within: period, query: func() string {
-			return fmt.Sprintf(`{ %s && (((parent.span:kind = producer || parent.span:kind = client) && %s) || %s || (%s && %s)) } | by(%s) | select(link:traceID, span:weight, %s, %s, %s)`,
-				where, d.Condition("span:parentID"), d.Condition("link:spanID"), spans.MayBeDue(), d.Condition("span:id"),
+			return fmt.Sprintf(`{ %s && (((%s || parent.span:kind = client) && %s) || %s || (%s && %s)) } | by(%s) | select(link:traceID, span:weight, %s, %s, %s)`,
+				where, spanfilter.BelowProducer(), d.Condition("span:parentID"), d.Condition("link:spanID"), spans.MayBeDue(), d.Condition("span:id"),
 				spanfilter.Receives(), outcomeFields, serviceFields, spans.JobFields())
 		}, visit: func(page []traceql.TraceMatch) bool {
 			for k := range page {
@@ -213,8 +213,8 @@ func (f *finder) addDeliveries(d *deliveries, t *traceql.TraceMatch, named bool)
 				o.arrived = max(s.End, s.Start)
 			}
 			o.job = s.Job()
-			o.ready = o.job.Due
-			senders := sendersOf(t.ID, &s)
+			o.ready, o.layer = o.job.Due, o.job.Layer
+			senders := sendersOf(t.ID, &s, o.job)
 			if o.found = len(senders) == 0 && o.ready != 0 && named; o.found {
 				senders = []message{{t.ID, s.ID}}
 			}
@@ -235,7 +235,7 @@ func (f *finder) addDeliveries(d *deliveries, t *traceql.TraceMatch, named bool)
 }
 
 // sendersOf returns the distinct spans that a span links to, and its parent if that can have sent a message.
-func sendersOf(id trace.ID, span *spans.Span) []message {
+func sendersOf(id trace.ID, span *spans.Span, job spans.Job) []message {
 	var traces, spans []string
 	for i := range span.Attributes {
 		switch a := &span.Attributes[i]; a.Name {
@@ -245,7 +245,8 @@ func sendersOf(id trace.ID, span *spans.Span) []message {
 			spans = append(spans, a.Value.S)
 		}
 	}
-	if kind := ptrace.SpanKind(span.Value("parent.span:kind").N); kind == ptrace.SpanKindProducer || kind == ptrace.SpanKindClient {
+	kind := ptrace.SpanKind(span.Value("parent.span:kind").N)
+	if kind == ptrace.SpanKindProducer || kind == ptrace.SpanKindClient || job.IsSentByParent {
 		traces, spans = append(traces, hex.EncodeToString(id[:])), append(spans, span.Value("span:parentID").S)
 	}
 	var out []message
@@ -327,9 +328,13 @@ func (d *deliveries) measured() (sorted []*call, skewed, held float64) {
 			processed[consumed{o.message, o.endpoint}] = true
 		}
 	}
+	hasBackend := slices.ContainsFunc(d.list, func(o delivery) bool { return o.layer.OfBackend })
 	var known []*delivery
 	for i := range d.list {
 		o := &d.list[i]
+		if hasBackend && o.layer.OfFramework {
+			continue
+		}
 		isKnown := o.found || o.named && o.ready != 0
 		if isKnown && (!o.received || !processed[consumed{o.message, o.endpoint}]) {
 			known = append(known, o)

@@ -130,6 +130,7 @@ func Find(ctx context.Context, q spans.Searcher, t tenant.ID, r Request) (*Answe
 	if err != nil {
 		return nil, err
 	}
+	f.dropFrameworks(c)
 	f.rank(c)
 	if r.Node.Kind == rollups.Queue {
 		if err := f.measureLag(ctx); err != nil {

@@ -29,6 +29,7 @@ func (q *reading) edges(req rollups.Request) (*rollups.Answer, error) {
 		e.Server = q.owner(e.Server)
 		e.Role = roleOfEdge(e.Facts)
 	}
+	a.Series = countJobsOnce(a.Series)
 	names := slices.Sorted(maps.Keys(services))
 	req.Services = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !q.mayChangeOutcomes(name) })
 	if len(req.Services) > 0 {

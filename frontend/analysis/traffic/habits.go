@@ -49,6 +49,8 @@ type habits struct {
 	nestedAreCalls bool
 	hasApplication bool
 	wrapsMessages  bool
+	// worksBeside is set if the work of its runs has their remote parent, so that its steps look like runs themselves.
+	worksBeside bool
 	// carriers are the operations that carry GraphQL although their paths do not say so.
 	carriers []string
 	layers
@@ -101,6 +103,7 @@ func findHabits(parts []*part) *habits {
 	for _, p := range parts {
 		role := p.roleAlone()
 		total := &p.Points[0]
+		h.worksBeside = h.worksBeside || p.class == derived.ClassMessage && p.Facts.Has(derived.Beside)
 		if role == derived.RoleRequest {
 			served.Add(total)
 		}
@@ -216,6 +219,7 @@ func (h *habits) apply(p *part) {
 	case p.Role != derived.RoleNone:
 	case p.Facts.Has(derived.Proxy) && h.hasApplication:
 		p.Role = derived.RoleRepeat
+	case h.worksBeside && p.class == derived.ClassRoot && p.Facts.Has(derived.RemoteParent):
 	case h.roots != "" && p.class == derived.ClassRoot:
 		p.Role = h.roots
 	case h.hasTimers && isOwnRoot(p), mayBeLate(p) && slices.Contains(h.late, p.Operation):

@@ -8,9 +8,11 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// A message can have two CONSUMER spans: one for its delivery, and one for its processing, which stands for it.
+// A message can have two CONSUMER spans: one for its delivery, and one for its processing, which stands for it. A framework's
+// span of a job counts like a delivery, because only its backend sees all jobs of a queue.
 
-// countMessagesOnce pairs spans by the destinations in their names, or else if one lies within the other.
+// countMessagesOnce pairs spans by the destinations in their names. The others are paired if one lies within the other, or
+// if they are those of a framework and a backend.
 func countMessagesOnce(parts []*part) []*part {
 	deliveries := requestsOf(parts, derived.ClassDelivery)
 	if len(deliveries) == 0 {
@@ -21,18 +23,55 @@ func countMessagesOnce(parts []*part) []*part {
 		delivered[destinationOf(p.Operation)] = true
 	}
 	delete(delivered, "")
-	processed := selectParts(requestsOf(parts, derived.ClassMessage), func(p *part) bool { return isInner(p) || delivered[destinationOf(p.Operation)] })
+	hasFramework := slices.ContainsFunc(deliveries, wraps)
+	processed := selectParts(requestsOf(parts, derived.ClassMessage), func(p *part) bool {
+		return isInner(p) || delivered[destinationOf(p.Operation)] || hasFramework && p.Facts.Has(derived.Backend)
+	})
 	paired := map[string]string{}
 	for _, p := range processed {
-		if !isInner(p) {
+		if !isInner(p) && delivered[destinationOf(p.Operation)] {
 			paired[destinationOf(p.Operation)] = destinationOf(p.Operation)
 		}
 	}
 	for _, group := range groupBy(append(deliveries, processed...), func(p *part) string { return paired[destinationOf(p.Operation)] }) {
 		standing := requestsOf(group, derived.ClassMessage)
-		parts = append(parts, repeat(requestsOf(group, derived.ClassDelivery), amountsOf(standing), standing)...)
+		for _, p := range repeat(requestsOf(group, derived.ClassDelivery), amountsOf(standing), standing) {
+			if wraps(p) && len(standing) > 0 && p.Facts.Has(derived.Failed) {
+				p.Facts |= StandsIn // no search can pair spans of two traces
+			}
+			parts = append(parts, p)
+		}
 	}
 	return parts
+}
+
+func wraps(p *part) bool { return p.Facts.Has(derived.Wraps) }
+
+// countJobsOnce is countMessagesOnce for edges: the messages of a framework count as far as its backend has not seen them.
+func countJobsOnce(edges []rollups.Series) (once []rollups.Series) {
+	if !slices.ContainsFunc(edges, func(e rollups.Series) bool { return e.Facts.Has(derived.Wraps) }) {
+		return edges
+	}
+	parts := make([]*part, len(edges))
+	for i := range edges {
+		parts[i] = &part{Series: edges[i]}
+	}
+	edgeOf := func(p *part) rollups.Key {
+		k := p.Key
+		k.Facts = 0
+		return k
+	}
+	for _, edge := range groupBy(parts, edgeOf) {
+		backend := selectParts(edge, func(p *part) bool { return !wraps(p) })
+		beyond := repeat(selectParts(edge, wraps), amountsOf(backend), backend)
+		for _, p := range append(backend, beyond...) {
+			if p.Role != derived.RoleRepeat && len(p.Points) > 0 {
+				p.Facts &^= derived.Wraps
+				once = append(once, p.Series)
+			}
+		}
+	}
+	return once
 }
 
 // destinationOf returns "orders" for "receive orders" or "orders process", and "" for a name of another form.

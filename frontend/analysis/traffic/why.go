@@ -32,7 +32,7 @@ func (r *Reader) Why(k *rollups.Key) string {
 	case k.Role == derived.RoleRepeat:
 		return whyRepeat(k, class)
 	case k.Facts.Has(StandsIn):
-		return "It has failed, and the server span above it records no failure."
+		return "It has failed, and the span that counts its request records no failure."
 	case k.Role == derived.RoleRequest && IsOutgoing(k):
 		return "The service only makes calls, so each one counts."
 	case k.Role == derived.RoleRequest && class == derived.ClassOther && r.beginsLate(k):
@@ -41,7 +41,7 @@ func (r *Reader) Why(k *rollups.Key) string {
 		return whyRequest(class)
 	case class == derived.ClassRoot:
 		return "It runs beside the service's requests, and no known scheduler starts it."
-	case isOutgoing(k.Kind):
+	case IsOutgoing(k):
 		return "It is a call that the service makes."
 	}
 	return "It is a step of other work."

@@ -90,7 +90,7 @@ func (c *columns) set(field int, column storage.Column) {
 	case versionField:
 		c.texts[field] = pick(column, c.rows, versionOf)
 	case exceptionTypeField, exceptionMessageField, stackField, logKindField, logObjectField, logMessageField, logStackField,
-		levelField, summaryField, eventNameField:
+		levelField, summaryField, reasonField, eventNameField:
 		c.ofEvents[field] = pick(column, c.rows, func(v storage.Value) []storage.Value { return v.List })
 	default:
 		c.texts[field] = pick(column, c.rows, textOf)
@@ -193,6 +193,9 @@ func (c *columns) setSaid(said *errortext.Span, i int) {
 			}
 		}
 		return list
+	}
+	if reasons := texts(reasonField); reasons != nil {
+		said.Reason = reasons[len(reasons)-1]
 	}
 	if levels := texts(levelField); levels != nil {
 		said.SetEvents(texts(eventNameField), levels, texts(summaryField))

@@ -79,6 +79,7 @@ const (
 	logStackField
 	levelField
 	summaryField
+	reasonField
 	eventNameField
 	firstCodeField
 	firstTagField = firstCodeField + len(errorkind.CodeKeys)
@@ -106,6 +107,7 @@ var fields = func() []storage.Field {
 		logStackField:         {Of: storage.OfEvent, Key: errorkind.LogStackKey},
 		levelField:            {Of: storage.OfEvent, Key: errortext.LevelKey},
 		summaryField:          {Of: storage.OfEvent, Key: errortext.SummaryKey},
+		reasonField:           {Of: storage.OfEvent, Key: errortext.ReasonKey},
 		eventNameField:        {Of: storage.OfEventName},
 	}
 	for _, key := range errorkind.CodeKeys {

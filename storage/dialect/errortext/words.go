@@ -75,10 +75,15 @@ const (
 	summaryName = "response failed"
 )
 
+// ReasonKey is the attribute of an event in which BullMQ has the message of a failed run. See the recording bullmq-5.
+const ReasonKey = "bullmq.job.failed.reason"
+
 // Span has what a span may say about its failure outside of exceptions and its status.
 type Span struct {
 	// Tags has the values of the variable Tags that are texts.
 	Tags [len(Tags)]string
+	// Reason is the last text of ReasonKey among its events.
+	Reason string
 	// line and summary are set by SetEvents.
 	line, summary string
 }
@@ -121,6 +126,8 @@ func (s *Span) Message(status string) Words {
 	switch {
 	case tagged.Text != "":
 		return tagged
+	case s.Reason != "":
+		return Words{Text: s.Reason, Field: "event." + ReasonKey, Sent: s.Reason}
 	case s.line != "":
 		return Words{Text: s.line, Field: "event:name", Sent: s.line}
 	case s.summary != "":

@@ -32,7 +32,7 @@ import (
 //     the same queue.
 //   - A send or process span replaces a create or receive span only if it starts at most ten minutes after that span,
 //     or a minute before it.
-//   - Nobody calls an INTERNAL span that settles a message.
+//   - Nobody calls an INTERNAL span that settles a message, or the work that lies beside a run.
 //   - If neither the producer nor the consumer names a queue, the edge goes directly from one service to the other.
 
 const (
@@ -198,7 +198,7 @@ func (g *graph) call(s *span) {
 	switch from := c.outer; {
 	case s.is(consumer) || s.consumes():
 		g.deliver(from, s)
-	case s.kind() <= ptrace.SpanKindInternal && s.facts.Has(derived.Settle):
+	case s.kind() <= ptrace.SpanKindInternal && s.facts.Has(derived.Settle), s.parent.is(producer) && s.parent.facts.Has(derived.Beside):
 		if from.produces() && g.once(from, queue(from.queue())) {
 			g.send(from)
 		}

@@ -214,7 +214,7 @@ func (s *span) findMeaning() {
 
 // factsAsEnd returns the facts of a span that edges depend on.
 func (s *span) factsAsEnd() derived.Facts {
-	facts := s.facts & (derived.ProbeFacts | derived.Proxy | derived.OutcomeFacts | derived.CodeFacts | derived.RPC | derived.CarriesRPC)
+	facts := s.facts & (derived.ProbeFacts | derived.Proxy | derived.OutcomeFacts | derived.CodeFacts | derived.RPC | derived.CarriesRPC | derived.Wraps)
 	class := derived.ClassOf(s.facts, int32(s.Kind()), !s.ParentSpanID().IsEmpty())
 	if class == derived.ClassWait || class == derived.ClassStream {
 		facts |= derived.Blocking
@@ -302,7 +302,7 @@ func (t *sum) count(k rollups.Key, s, caller, other *span, ended result) {
 }
 
 func factsOfEdge(from, to *span, toItself bool, ended result) derived.Facts {
-	facts := (from.factsAsEnd() | to.factsAsEnd()) & (derived.ProbeFacts | derived.Blocking)
+	facts := (from.factsAsEnd() | to.factsAsEnd()) & (derived.ProbeFacts | derived.Blocking | derived.Wraps)
 	if toItself {
 		facts |= from.facts & derived.Proxy
 	}

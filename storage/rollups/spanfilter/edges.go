@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -131,15 +133,16 @@ func (f EdgeFilter) virtual(g graph) string {
 
 func (f EdgeFilter) messaging(g graph) string {
 	n, parent := ownSpan, parentSpan
-	send := allOf(inService("", f.Client), f.failed(), anyOf("kind = producer", allOf("kind = client", n.isMessaging(), not(n.does(naming.Receives, naming.Processes, naming.Settles)))), n.namesQueue(f.Server))
+	send := allOf(inService("", f.Client), f.failed(), n.sendsMessages(), n.namesQueue(f.Server))
+	n = n.of(ptrace.SpanKindConsumer) // no dialect names the queue of another span that consumes
 	// The producer's name of a queue takes precedence over the consumer's.
-	parentNames := allOf("parent.span:kind = producer", parent.namesQueue(""))
+	parentNames := allOf(parent.isProducer(), parent.namesQueue(""))
 	fromParent := allOf(inService("parent.", f.Client), g.parentCalls(), not(parent.has(naming.Operation)), anyOf(
 		allOf(f.ifFailed("parent.span:status = error"), n.namesQueue(f.Server)),
 		allOf(inService("", f.Server), f.failedAtEitherEnd(g), not(n.namesQueue("")))))
 	taken := allOf(inService("", f.Server), f.failed())
 	return anyOf(send, allOf(anyOf(g.isConsumer(), allOf("kind = client", n.does(naming.Receives, naming.Processes))), anyOf(
-		allOf(taken, "parent.span:kind = producer", parent.namesQueue(f.Client)),
+		allOf(taken, parent.isProducer(), parent.namesQueue(f.Client)),
 		allOf(taken, f.mayBeLinked(), n.mayHaveTakenFrom(f.Client)),
 		allOf(not(parentNames), anyOf(allOf(taken, n.namesQueue(f.Client)), fromParent)))))
 }

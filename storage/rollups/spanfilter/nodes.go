@@ -97,9 +97,20 @@ func (scope spanNames) isStore(kind rollups.NodeKind) string {
 	return allOf(scope.isDatabase(), not(isCache))
 }
 
+func (scope spanNames) hasKind(kind string) string {
+	return strings.TrimSuffix(scope.prefix, ".") + ":kind = " + kind
+}
+
+// isProducer also holds for the spans that only stand for one.
+func (scope spanNames) isProducer() string {
+	return anyOf(append([]string{scope.hasKind("producer")}, derived.SenderTerms(scope.prefix == parentSpan.prefix)...)...)
+}
+
+// BelowProducer returns the condition that the parent of a span is a producer, or stands for one.
+func BelowProducer() string { return parentSpan.isProducer() }
+
 func (scope spanNames) sendsMessages() string {
-	kind := strings.TrimSuffix(scope.prefix, ".") + ":kind = "
-	return anyOf(kind+"producer", allOf(kind+"client", scope.isMessaging(), not(scope.does(naming.Receives, naming.Processes, naming.Settles))))
+	return anyOf(scope.isProducer(), allOf(scope.hasKind("client"), scope.isMessaging(), not(scope.does(naming.Receives, naming.Processes, naming.Settles))))
 }
 
 // Consumers returns the condition for the spans that receive or process the messages of a queue, as far as

@@ -6,6 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/rollups/naming"
@@ -17,6 +20,13 @@ type spanNames struct {
 	prefix string // of the span's TraceQL fields
 	// isPlain leaves out the attributes from which dialects read those of the conventions.
 	isPlain bool
+	// kind, unless it is unspecified, leaves out those of the dialects for other kinds.
+	kind ptrace.SpanKind
+}
+
+func (scope spanNames) of(kind ptrace.SpanKind) spanNames {
+	scope.kind = kind
+	return scope
 }
 
 var (
@@ -37,7 +47,17 @@ func (scope spanNames) keysFor(key string) []string {
 	if scope.isPlain {
 		return []string{key}
 	}
-	return derived.KeysFor(key)
+	keys := []string{key}
+	isOtherKind := func(t dialect.Test) bool {
+		return t.Field.Of == storage.OfKind && slices.Contains(t.Values, strconv.Itoa(int(scope.kind))) == t.Not
+	}
+	for d, m := range dialect.Current().Giving(storage.Field{Of: storage.OfSpan, Key: key}) {
+		mayApply := scope.kind == ptrace.SpanKindUnspecified || !slices.ContainsFunc(d.When, isOtherKind)
+		if mayApply && m.Key != "" && !slices.Contains(keys, m.Key) {
+			keys = append(keys, m.Key)
+		}
+	}
+	return keys
 }
 
 // first is the condition that the first of some attributes with a value passes a comparison.
@@ -203,18 +223,20 @@ func (scope spanNames) namesLocalDatabase(name, isCache string) string {
 	return allOf(append(terms, at)...)
 }
 
+// isMessaging is for CLIENT spans.
 func (scope spanNames) isMessaging() string {
+	scope = scope.of(ptrace.SpanKindClient)
 	return anyOf(scope.has(naming.Template, naming.Destination), allOf(scope.has(naming.MessagingSystem), not(scope.has(naming.DatabaseSystem))))
 }
 
 // isQueueOrStore is a shorter form of isMessaging or isDatabase.
 func (scope spanNames) isQueueOrStore() string {
-	return scope.has(naming.Template, naming.Destination, naming.MessagingSystem, naming.Database, naming.DatabaseSystem)
+	return scope.of(ptrace.SpanKindClient).has(naming.Template, naming.Destination, naming.MessagingSystem, naming.Database, naming.DatabaseSystem)
 }
 
 // namesQueue knows a queue that a dialect has named only in the span itself. Its consumers all have that name too.
 func (scope spanNames) namesQueue(name string) string {
-	if scope != ownSpan {
+	if scope.isPlain || scope.prefix != ownSpan.prefix {
 		return scope.hasQueueName(name)
 	}
 	return anyOf(append(derived.SystemTerms(name), scope.hasQueueName(name))...)
@@ -241,7 +263,7 @@ func (scope spanNames) hasQueueName(name string) string {
 // mayHaveTakenFrom matches a consumer that may link to a producer of a queue: it names no destination, or
 // one that RabbitMQ has extended by the name of its queue.
 func (scope spanNames) mayHaveTakenFrom(queue string) string {
-	plain := spanNames{scope.prefix, true}
+	plain := spanNames{prefix: scope.prefix, isPlain: true}
 	return anyOf(not(scope.has(naming.Template, naming.Destination)), plain.some(matches(regexp.QuoteMeta(queue)+":.*"), naming.Destination))
 }
 
