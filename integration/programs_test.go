@@ -50,6 +50,8 @@ var beyondSpans = map[string]struct{ failed, refused int }{
 	"gin-grpc/trips": {failed: 2},
 	// In gqlgen's spans, bad input looks like any other error.
 	"gqlgen/shop": {failed: 9, refused: -9},
+	// Strawberry marks no span for a document that it rejects.
+	"strawberry/shop": {refused: -10},
 }
 
 // TestRealPrograms sends the recordings of real programs, and compares each service with what the driver has counted.

@@ -62,7 +62,6 @@ const (
 	namedOperationType
 	hasFieldPath
 	namedCheck // it parses or validates a GraphQL document
-	showsResolvers
 	namedStage
 
 	anyKind     = isServer | isClient | isProducer | isConsumer | isInternal
@@ -140,7 +139,6 @@ var signTests = []signTest{
 	{fields: ofSpan("graphql.operation.type", "graphql.operation.kind", "graphql.operation.name"), on: namedOperationType, unless: signs(GraphQLOperation), read: present(signs(GraphQLOperation))},
 	{fields: ofSpan("gql.request.query"), on: isServer | isInternal, read: present(signs(GraphQLOperation)), onDemand: true},
 	{fields: []storage.Field{dialect.Executes}, on: isServer | isInternal, read: present(signs(GraphQLOperation)), onDemand: true},
-	{fields: []storage.Field{dialect.Resolves}, on: signs(GraphQLOperation), read: present(showsResolvers), onDemand: true},
 	{
 		fields: ofSpan("graphql.field.path", "graphql.path", "gql.resolver.path", "graphql.selection.path", "graphql.field.name"),
 		on:     isServer | isInternal, unless: hasFieldPath, read: inText(signsOfFieldPath),

@@ -41,8 +41,6 @@ type seat struct {
 	trouble Facts
 	// within has the outcomes of an operation's steps, or of a carrier's operations and of the steps beside them.
 	within Facts
-	// steps has the signs of an operation's spans.
-	steps signs
 }
 
 const noRow = -1
@@ -104,9 +102,6 @@ func (j *jury) place(row int) {
 func (j *jury) decide(row int) {
 	s := &j.seats[row]
 	own := j.facts[row]
-	if s.operation != noRow {
-		j.seats[s.operation].steps |= j.work[row]
-	}
 	switch {
 	case j.work[row].has(isClient):
 		isConflict := hasPlainError(own) && textIn(j.blameOf(row)) == dialect.Conflict
@@ -144,7 +139,6 @@ func (j *jury) decideOperation(row int) {
 	if hasPlainError(j.facts[row]) {
 		j.impose(row, j.outcomeOfError(row))
 	} else {
-		j.seats[row].within |= Refused.when(j.endsAfterCheck(row))
 		j.takeFromWithin(row)
 	}
 	carrier := int(j.seats[row].carrier)
@@ -155,13 +149,6 @@ func (j *jury) decideOperation(row int) {
 		j.impose(row, j.facts[carrier])
 	}
 	j.seats[carrier].within |= j.facts[row] & unserved
-}
-
-// endsAfterCheck reports whether an operation has run no resolver, so that its document or its variables were rejected.
-// Resolvers end between the check and the operation, so a batch that has those two does not lack them.
-func (j *jury) endsAfterCheck(row int) bool {
-	steps := j.seats[row].steps
-	return j.work[row].has(showsResolvers) && steps.has(namedCheck) && !steps.has(hasFieldPath)
 }
 
 // onlyCarries reports whether a server's span ends as its operations do. A page may run some of its own, and a WebSocket

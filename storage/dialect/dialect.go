@@ -65,8 +65,6 @@ var (
 	Late = trait("late")
 	// Executes says that the span is that of a GraphQL operation.
 	Executes = trait("executes")
-	// Resolves says that an operation has a span for each resolver that it runs, and that its document needs one.
-	Resolves = trait("resolves")
 	// Blame says what the error of a GraphQL operation, a resolver or a call is, such as Unhandled. Only GraphQL depends on it.
 	Blame = trait("blame")
 	// Stage has the name of a stage, such as "part".

@@ -59,14 +59,6 @@ var graphQLSpans = []Dialect{
 		Means:   []Meaning{sets(fieldPath, "result")},
 	},
 	{
-		Library: "Strawberry marks no span for a document that it rejects, and has none for introspection or a subscription", Shown: "strawberry",
-		When: []Test{
-			has("query"), scope("strawberry"), isServer,
-			not(has("query", "*__schema*", "*__type(*", "*__type (*", "*{__typename}*", "*{ __typename }*", "*__typename\n}", "*__typename\n}\n", "subscription*", "*\nsubscription*")),
-		},
-		Means: []Meaning{is(Resolves)},
-	},
-	{
 		Library: "Pothos records a resolver's error without a status",
 		Shown:   "https://github.com/hayes/pothos/tree/main/packages/tracing-opentelemetry",
 		When:    []Test{named("graphql.resolve"), not(libraryScopes), event("exception")},

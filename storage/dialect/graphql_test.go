@@ -8,7 +8,6 @@ const (
 	gqlgenOperation  = "Server Pay | gql.request.query={a} | gql.resolver.hasError=true"
 	hiveExecution    = "Internal graphql.execute | hive.graphql.error.count=1 | event.exception.type=GraphQLError"
 	chocolateRequest = "Internal mutation | scope: HotChocolate.Diagnostics | error.type=CARD_DECLINED"
-	strawberryQuery  = "Server GraphQL Query | scope: strawberry | query="
 	failedResolver   = "Internal graphql.resolve pay | language: nodejs | graphql.field.path=pay | error:"
 )
 
@@ -37,11 +36,6 @@ var _ = cases(
 		row:     "Ariadne",
 		matches: []string{"Internal await result | scope: ariadne | error: TypeError"},
 		misses:  []string{"Internal await result | scope: ariadne"},
-	},
-	rowCase{
-		row:     "Strawberry",
-		matches: []string{strawberryQuery + "{ cart { id __typename } }", strawberryQuery + "{\n  cart {\n    __typename\n  }\n}"},
-		misses:  []string{strawberryQuery + "{ __typename }", strawberryQuery + "{ __schema { types { name } } }", strawberryQuery + "subscription { price }"},
 	},
 	rowCase{
 		row:     "Pothos",
