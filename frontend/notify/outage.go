@@ -126,8 +126,7 @@ func (n *Notifier) tellReceiver(ctx context.Context, receiver string, o notice) 
 	}
 }
 
-// tellAlertmanagers repeats the resolution only briefly. Without multitenancy, it would also resolve a later stall of
-// detection, which has the same labels.
+// tellAlertmanagers returns a while after the resolution. One that has missed it lets the alert expire.
 func (n *Notifier) tellAlertmanagers(ctx context.Context, o notice) {
 	ctx, stop := context.WithCancel(ctx)
 	feed := n.Feed("", Source{Name: "the notice of an outage", Resend: time.Minute, Posted: func(string, error) {}, Logger: n.o.Logger})
@@ -165,7 +164,7 @@ func (n *Notifier) insist(ctx context.Context, receiver string, m *receivers.Mes
 	}
 }
 
-// outageMessage has the labels of a stalled detection. Its key is the same in all processes and outages, so that
+// outageMessage takes the routes of a stalled detection. Its key is the same in all processes and outages, so that
 // PagerDuty has one incident if another frontend continues.
 func (n *Notifier) outageMessage(began time.Time) receivers.Message {
 	m := receivers.Message{StartsAt: began, UI: n.o.UIOf("")}
@@ -173,6 +172,7 @@ func (n *Notifier) outageMessage(began time.Time) receivers.Message {
 	m.Labels = map[string]string{}
 	maps.Copy(m.Labels, n.o.ExternalLabels)
 	maps.Copy(m.Labels, map[string]string{receivers.NameLabel: receivers.IncidentAlert, receivers.KindLabel: receivers.Stalled, receivers.SeverityLabel: "critical"})
+	m.Labels["reason"] = "bucket" // else Alertmanager would take a tenant's stall and this notice for one alert
 	if n.o.Multitenancy { // a webhook may rely on the label
 		m.Labels["tenant"] = "*"
 	}

@@ -122,7 +122,7 @@ func (r *restartable) Post(_ context.Context, _ string, _ tenant.ID, alerts []al
 
 func (r *restartable) wantAlert(fires bool) {
 	r.Helper()
-	if a := r.alert.Load(); a == nil || a.Labels["kind"] != "stalled" || a.EndsAt.After(time.Now()) != fires {
+	if a := r.alert.Load(); a == nil || a.Labels["kind"] != "stalled" || a.Labels["reason"] != "bucket" || a.EndsAt.After(time.Now()) != fires {
 		r.Errorf("Alertmanager has %+v; want it to fire: %t", a, fires)
 	}
 }
