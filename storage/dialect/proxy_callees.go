@@ -15,13 +15,16 @@ const ProxyInstance = "node_id"
 // meshPrefix comes before the host in Istio's outbound|PORT|SUBSET|HOST.
 const meshPrefix = `outbound\|[^|]*\|[^|]*\|`
 
+const ownApplicationPattern = `(inbound|local|localhost)([^a-z].*)?|local(app|service)`
+
 // NoCalleePattern matches the values of ProxyCallee that name no callee: the proxy's own application, and the clusters that
 // pass a call on to any address.
-const NoCalleePattern = `(?is)|-|(inbound|local|localhost)([^a-z].*)?|local(app|service)|.*\||[^|]*(passthrough|blackhole|forward_proxy|original_dst)[^|]*`
+const NoCalleePattern = `(?is)|-|` + ownApplicationPattern + `|.*\||[^|]*(passthrough|blackhole|forward_proxy|original_dst)[^|]*`
 
 var (
-	noCallee  = regexp.MustCompile(`^(?:` + NoCalleePattern + `)$`)
-	meshStart = regexp.MustCompile(`^` + meshPrefix)
+	noCallee       = regexp.MustCompile(`^(?:` + NoCalleePattern + `)$`)
+	ownApplication = regexp.MustCompile(`(?is)^(?:` + ownApplicationPattern + `)$`)
+	meshStart      = regexp.MustCompile(`^` + meshPrefix)
 )
 
 // CalleeIn returns the name of the callee in a value of ProxyCallee, or "".
@@ -31,6 +34,9 @@ func CalleeIn(cluster string) string {
 	}
 	return cluster[len(meshStart.FindString(cluster)):]
 }
+
+// IsOwnApplication reports whether a value of ProxyCallee names the application beside the proxy.
+func IsOwnApplication(cluster string) bool { return ownApplication.MatchString(cluster) }
 
 // CalleePattern matches the values for which CalleeIn returns a name that matches a pattern, and some of NoCalleePattern.
 func CalleePattern(name string) string { return "(" + meshPrefix + ")?" + name }

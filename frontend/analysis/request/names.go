@@ -49,8 +49,7 @@ func (s *span) isNamedGateway() bool {
 
 // reachesOwnApplication reports whether a proxy has handed a request to the application beside it, and to no other host.
 func (s *span) reachesOwnApplication() bool {
-	upstream := s.attribute(dialect.ProxyCallee)
-	return upstream != "" && upstream != "-" && dialect.CalleeIn(upstream) == ""
+	return dialect.IsOwnApplication(s.attribute(dialect.ProxyCallee))
 }
 
 func (s *span) first(keys semconv.Fact) string {

@@ -43,7 +43,8 @@ func TestRPCIsTheRequestOnlyAtItsPath(t *testing.T) {
 // A gateway's 200 hides no failure. That of a sidecar is the answer of its application, which has handled a failed call.
 func TestSidecarOfASilentApplicationCarriesNothing(t *testing.T) {
 	for upstream, want := range map[string]derived.Outcome{
-		"inbound|8080||": derived.OutcomeOK,
+		"inbound|8080||":     derived.OutcomeOK,
+		"PassthroughCluster": derived.OutcomeFailed,
 		"outbound|8080||reviews.shop.svc.cluster.local": derived.OutcomeFailed,
 	} {
 		proxy := func(index int, service string, kind ptrace.SpanKind, outcome derived.Outcome, path string) span {

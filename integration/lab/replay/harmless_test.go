@@ -76,7 +76,11 @@ func TestClientsThatLeaveDoNotInflateTheHarm(t *testing.T) {
 	traffic := NewTraffic(seed, 18*time.Minute)
 	traffic.SpansPerSecond = 16
 	traffic.Changes = []harmless.Change{harmless.SidecarsSameName}
-	r := runWithoutFallbacks(t, traffic, visibleFault(rand.New(rand.NewPCG(seed, 0)), traffic.Origin))
+	fault := visibleFault(rand.New(rand.NewPCG(seed, 0)), traffic.Origin)
+	if r := traffic.Run(t, fault); r.Faults[0].Verdict != Right {
+		t.Errorf("behind a proxy that answers 200 to some failures:\n%v", r)
+	}
+	r := runWithoutFallbacks(t, traffic, fault)
 	if got := harmed(r.Faults[0].Incident()); math.Abs(got-failedRequests) > failedRequests/10.0 {
 		t.Errorf("%.0f requests were harmed, want %d", got, failedRequests)
 	}
