@@ -42,6 +42,7 @@ func widen(from, to uint64, before, after time.Duration) (first, last uint64) {
 type Links struct {
 	links    []link
 	linking  []trace.ID // filled by Gather
+	traceOf  []trace.ID // filled by Gather, for each span that has some of links
 	messages []link     // resolved links, which wait for the other links of their span
 
 	mu sync.Mutex // guards link.to, link.claimed and link.replaced
@@ -157,7 +158,10 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 		}
 		id, inFew := own.IDs[places[k]], row-int(own.First[places[k]])+int(there.First[in[k]])
 		from, links := c.linkEnd(inFew), linksOf(storage.ValueAt(traces, row).List, storage.ValueAt(spans, row).List)
-		for _, to := range c.targetsOf(inFew, id, from, links) {
+		if links = c.targetsOf(inFew, id, from, links); len(links) > 0 {
+			l.traceOf = append(l.traceOf, id)
+		}
+		for _, to := range links {
 			to.from, to.batch, to.row = from, int32(n), int32(row)
 			l.links = append(l.links, to)
 		}

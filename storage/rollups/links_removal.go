@@ -43,7 +43,7 @@ func NewLinkRemoval(removed func(*trace.ID) bool) *LinkRemoval {
 // eachSpan calls yield with the links of each span, and with its trace. Only Gather may have changed l.
 func (l *Links) eachSpan(yield func(trace.ID, []link)) {
 	rest := l.links
-	for _, id := range l.linking {
+	for _, id := range l.traceOf {
 		n := 1
 		for n < len(rest) && rest[n].from == rest[0].from {
 			n++
