@@ -173,7 +173,7 @@ func (n *Notifier) outageMessage(began time.Time) receivers.Message {
 	maps.Copy(m.Labels, n.o.ExternalLabels)
 	maps.Copy(m.Labels, map[string]string{receivers.NameLabel: receivers.IncidentAlert, receivers.KindLabel: receivers.Stalled, receivers.SeverityLabel: "critical"})
 	m.Labels["reason"] = "bucket" // else Alertmanager would take a tenant's stall and this notice for one alert
-	if n.o.Multitenancy { // a webhook may rely on the label
+	if n.o.Multitenancy {         // a webhook may rely on the label
 		m.Labels["tenant"] = "*"
 	}
 	m.Verbatim.Labels = slices.Sorted(maps.Keys(m.Labels))
