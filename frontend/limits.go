@@ -150,6 +150,7 @@ func (o *Options) countRefusal(id tenant.ID, reason, key string) {
 func (f *Frontend) waitForSlot(ctx context.Context, id tenant.ID, q *query) *Error {
 	wait, cancel := context.WithTimeout(ctx, f.cfg.QueryTimeout/2)
 	defer cancel()
+	most := f.opts.Limits.Of(id).Query.Concurrency
 	leave, err := f.opts.Queries.slots.Enter(wait, string(id))
 	if err == nil {
 		q.releaseSlot = leave
@@ -160,7 +161,7 @@ func (f *Frontend) waitForSlot(ctx context.Context, id tenant.ID, q *query) *Err
 		return &Error{code, msg}
 	}
 	f.opts.countRefusal(id, reasons.QueryConcurrency, "limits.query.concurrency")
-	return &Error{http.StatusTooManyRequests, fmt.Sprintf("tenant %s has %d queries running, which is its limit (limits.query.concurrency): try again when some have finished", id, f.opts.Limits.Of(id).Query.Concurrency)}
+	return &Error{http.StatusTooManyRequests, fmt.Sprintf("tenant %s has %d queries running, which is its limit (limits.query.concurrency): try again when some have finished", id, most)}
 }
 
 // LargeTraceHeader marks a response whose trace is larger than limits.ingest.max_trace_bytes.

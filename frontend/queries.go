@@ -26,7 +26,8 @@ type Queries struct {
 
 // NewQueries returns an empty Queries. of provides the per-tenant limits, and may be nil.
 func NewQueries(of *limits.Source) *Queries {
-	each := func(id string) int { return of.Of(tenant.ID(id)).Query.Concurrency }
+	// The queue calls this with its lock held, so it must not wait for the store. waitForSlot has done that.
+	each := func(id string) int { return of.Known(tenant.ID(id)).Query.Concurrency }
 	return &Queries{running: map[uint64]*query{}, slots: fairqueue.New(func() int { return math.MaxInt }, each)}
 }
 

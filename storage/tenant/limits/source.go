@@ -150,35 +150,31 @@ func (s *Source) Derived(id tenant.ID) *derived.Rules { return s.Of(id).Derived(
 
 // Of returns a tenant's limits. For a multi-tenant ID it returns the strictest value of each limit. If the
 // limits may have changed since the tenant was last active, it waits up to one second for the store.
-func (s *Source) Of(id tenant.ID) *Limits {
+func (s *Source) Of(id tenant.ID) *Limits { return s.of(id, true) }
+
+// Known is Of with the cached limits. It does not wait for the store.
+func (s *Source) Known(id tenant.ID) *Limits { return s.of(id, false) }
+
+func (s *Source) of(id tenant.ID, refresh bool) *Limits {
 	if s == nil {
 		return none
 	}
 	if id.Many() {
 		all := id.Each()
-		l := *s.Of(all[0])
+		l := *s.of(all[0], refresh)
 		for _, one := range all[1:] {
-			l.strictest(s.Of(one))
+			l.strictest(s.of(one, refresh))
 		}
 		return &l
 	}
 	if id.IsLogs() {
-		return s.Of(id.Owner()).companion
+		return s.of(id.Owner(), refresh).companion
 	}
 	e := s.entry(id)
-	s.refreshIfStale(e)
+	if refresh {
+		s.refreshIfStale(e)
+	}
 	return e.limits.Load()
-}
-
-// Known returns a tenant's cached limits without waiting for the store.
-func (s *Source) Known(id tenant.ID) *Limits {
-	if s == nil {
-		return none
-	}
-	if id.IsLogs() {
-		return s.Known(id.Owner()).companion
-	}
-	return s.entry(id).limits.Load()
 }
 
 // InUse yields the tenants whose limits were used in the last minutes, and does not count as a use.
