@@ -42,6 +42,7 @@ type virtualClew struct {
 	t      *testing.T
 	c      *config.Config
 	bucket *backendtest.Memory
+	store  backend.Store // through which the process reaches the bucket
 	stop   func()
 	traces uint64
 
@@ -73,6 +74,7 @@ func newVirtualClew(t *testing.T) *virtualClew {
 		v.mu.Unlock()
 		return do()
 	}}
+	v.store = v.bucket
 	return v
 }
 
@@ -88,7 +90,7 @@ func (v *virtualClew) start() {
 	p, err := newProcess(v.c, io.Discard)
 	v.check(err)
 	cache := diskcache.Open(filepath.Join(v.c.DataDir, "cache"), 1<<30, func() (int64, error) { return 1 << 40, nil }, p.reg, slog.New(slog.DiscardHandler))
-	p.stores = &stores.Stores{Staging: &backendtest.Memory{}, Store: cache.Before(v.bucket), DiskCache: cache, Cluster: "test"}
+	p.stores = &stores.Stores{Staging: &backendtest.Memory{}, Store: cache.Before(v.store), DiskCache: cache, Cluster: "test"}
 	ctx, cancel := context.WithCancel(v.t.Context())
 	v.check(p.build(ctx))
 	var tasks sync.WaitGroup
