@@ -37,7 +37,9 @@ type Config struct {
 	// Retries use exponential backoff with jitter.
 	MaxAttempts int `yaml:"max_attempts" min:"1" max:"100"`
 	// HedgeAfter is how long a read may take before Clew sends a second, hedged request and uses the first
-	// response. At most a tenth of all reads are hedged. 0 disables hedging.
+	// response. With the default value, Clew hedges sooner if the response has not begun after three times the recent
+	// median, and at least 50 ms. Any other value is used as it is. At most a tenth of all reads are hedged. 0 disables
+	// hedging.
 	HedgeAfter time.Duration `yaml:"hedge_after" min:"0s"`
 }
 
@@ -46,7 +48,7 @@ func DefaultConfig() Config {
 	return Config{
 		PartBytes: 8 << 20, MaxConnections: 100,
 		ConnectTimeout: 5 * time.Second, ResponseTimeout: 30 * time.Second, StallTimeout: 15 * time.Second,
-		MaxAttempts: 5, HedgeAfter: 500 * time.Millisecond,
+		MaxAttempts: 5, HedgeAfter: DefaultHedgeAfter,
 	}
 }
 
@@ -72,9 +74,10 @@ type Client struct {
 	// Pacer spaces out the changes of one object.
 	Pacer Pacer
 
-	cfg    Config
-	kindOf func(error) *Kind
-	hedges budget
+	cfg       Config
+	kindOf    func(error) *Kind
+	hedges    budget
+	latencies latencies
 	// lastDate is the time of the last response by the server's clock, in seconds since 1970.
 	lastDate atomic.Int64
 }

@@ -2,7 +2,9 @@ package bucket
 
 import (
 	"context"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -12,7 +14,14 @@ const (
 	hedgeBurst = 10
 	// slowRate is the throughput, in bytes per second, below which a large read counts as slow.
 	slowRate = 10 << 20
+	// A response is late after lateFactor times the median of at least minLatencies reads. Below minHedgeAfter, the
+	// delay is as likely to be in this process as in the server.
+	lateFactor, minLatencies = 3, 8
+	minHedgeAfter            = 50 * time.Millisecond
 )
+
+// DefaultHedgeAfter is the value of Config.HedgeAfter with which the observed latency counts too.
+const DefaultHedgeAfter = 500 * time.Millisecond
 
 // budget limits hedged requests, so that they do not double the load on a slow server.
 type budget struct {
@@ -36,12 +45,38 @@ func (b *budget) hedge() bool {
 	return true
 }
 
-// Hedged calls get, which reads about length bytes. If the call is slow, Hedged starts a second one. It
-// returns the first success and cancels the other call.
-func Hedged[T any](ctx context.Context, c *Client, length int64, get func(context.Context) (T, error)) (T, error) {
+// latencies has the times to first byte of the latest reads.
+type latencies struct {
+	mu     sync.Mutex
+	latest [64]time.Duration
+	reads  int
+}
+
+func (l *latencies) add(d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.latest[l.reads%len(l.latest)] = d
+	l.reads++
+}
+
+// late returns the time after which a response that has not begun is late. ok is false if too few reads are known.
+func (l *latencies) late() (after time.Duration, ok bool) {
+	l.mu.Lock()
+	latest, n := l.latest, min(l.reads, len(l.latest))
+	l.mu.Unlock()
+	if n < minLatencies {
+		return 0, false
+	}
+	slices.Sort(latest[:n])
+	return max(minHedgeAfter, lateFactor*latest[n/2]), true
+}
+
+// hedged calls get, which reads about length bytes, and calls responded once the server has begun its response. If the
+// call is slow, hedged starts a second one. It returns the first success and cancels the other call.
+func hedged[T any](ctx context.Context, c *Client, length int64, get func(ctx context.Context, responded func()) (T, error)) (T, error) {
 	c.hedges.read()
 	if c.cfg.HedgeAfter == 0 {
-		return get(ctx)
+		return get(ctx, func() {})
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -50,27 +85,39 @@ func Hedged[T any](ctx context.Context, c *Client, length int64, get func(contex
 		err   error
 	}
 	results := make(chan result, 2) // so that the slower one can end
+	var responding atomic.Bool
 	run := func() {
-		value, err := get(ctx)
+		began := time.Now()
+		value, err := get(ctx, func() {
+			if responding.Store(true); ctx.Err() == nil {
+				c.latencies.add(time.Since(began))
+			}
+		})
 		results <- result{value, err}
 	}
+	slow := time.After(c.cfg.HedgeAfter + time.Duration(length)*time.Second/slowRate)
+	var late <-chan time.Time
+	if after, ok := c.latencies.late(); ok && c.cfg.HedgeAfter == DefaultHedgeAfter {
+		late = time.After(after)
+	}
 	go run()
-	running := 1
-	slow := time.NewTimer(c.cfg.HedgeAfter + time.Duration(length)*time.Second/slowRate)
-	defer slow.Stop()
-	for {
+	for running := 1; ; {
 		select {
 		case r := <-results:
-			running--
-			if r.err == nil || running == 0 {
+			if running--; r.err == nil || running == 0 {
 				return r.value, r.err
 			}
-		case <-slow.C:
-			if c.hedges.hedge() {
-				c.Metrics.hedges.Inc()
-				go run()
-				running++
+			continue
+		case <-late:
+			if responding.Load() {
+				continue
 			}
+		case <-slow:
+		}
+		if c.hedges.hedge() {
+			c.Metrics.hedges.Inc()
+			go run()
+			running, slow, late = running+1, nil, nil
 		}
 	}
 }

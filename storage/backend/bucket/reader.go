@@ -156,8 +156,9 @@ type object struct {
 
 // get is Driver.Get with retries and hedging. check can reject the size of the response.
 func (s *Reader) get(ctx context.Context, name string, off, length int64, known backend.Tag, check func(size int64) error) (o object, err error) {
-	once := func(ctx context.Context) (object, error) {
+	once := func(ctx context.Context, responded func()) (object, error) {
 		c, err := s.reads.Get(ctx, name, off, length, known)
+		responded()
 		if err != nil {
 			return object{}, err
 		}
@@ -166,7 +167,7 @@ func (s *Reader) get(ctx context.Context, name string, off, length int64, known 
 		return object{data, c.Tag}, err
 	}
 	err = s.client.Try(ctx, func() error {
-		o, err = Hedged(ctx, s.client, length, once)
+		o, err = hedged(ctx, s.client, length, once)
 		return err
 	})
 	return o, err

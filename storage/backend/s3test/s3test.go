@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -37,6 +38,7 @@ func (s *Server) Config() s3.Config {
 	cfg := s3.DefaultConfig()
 	cfg.Endpoint, cfg.Bucket, cfg.Region = s.Endpoint, s.Bucket, s.Region
 	cfg.AccessKeyID, cfg.SecretAccessKey = s.AccessKey, setting.Secret(s.SecretKey)
+	cfg.HedgeAfter = time.Second // by the observed latency, a busy machine would add requests to those that tests count
 	return cfg
 }
 
