@@ -41,8 +41,12 @@ func DeleteBlock(ctx context.Context, s Store, id tenant.ID, b ulid.ULID) error 
 // implements block.RangeReader or block.CachedObjects if the store does. The store's methods receive full
 // keys as object names.
 func BlockObjects(s Store, id tenant.ID, b ulid.ULID) block.Objects {
-	o := objects{s, BlockPrefix(id, b)}
-	switch r := s.(type) {
+	return objects{s: s, prefix: BlockPrefix(id, b)}.withOptional()
+}
+
+// withOptional adds the optional interfaces of the store.
+func (o objects) withOptional() block.Objects {
+	switch r := o.s.(type) {
 	case block.CachedObjects:
 		return cachedObjects{rangeObjects{o, r}, r}
 	case block.RangeReader:
@@ -54,10 +58,14 @@ func BlockObjects(s Store, id tenant.ID, b ulid.ULID) block.Objects {
 type objects struct {
 	s      Store
 	prefix string
+	shared *SharedReads // may be nil
 }
 
 // ReadRange implements block.Objects.
 func (o objects) ReadRange(ctx context.Context, object string, off, length int64) ([]byte, error) {
+	if o.shared != nil && !o.s.Local() && block.IsQuery(ctx) {
+		return o.shared.readRange(ctx, o.s, o.prefix+object, off, length)
+	}
 	return o.s.ReadRange(ctx, o.prefix+object, off, length)
 }
 

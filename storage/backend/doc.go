@@ -16,7 +16,7 @@
 //
 // A read passes through these layers:
 //
-//	query ─► memory cache ─► disk cache ─► circuit breaker ─► retries and hedging ─► bucket
+//	query ─► memory cache ─► shared reads ─► disk cache ─► circuit breaker ─► retries and hedging ─► bucket
 //
 // # The probe
 //

@@ -43,6 +43,7 @@ type List struct {
 	m                *metrics
 	traceIndexes     *traceindex.Tables
 	duplicateIndexes *duplicates.Tables
+	reads            backend.SharedReads
 	logLimit         loglimit.Limiter
 }
 
@@ -87,7 +88,7 @@ func (l *List) Open(id tenant.ID, e *manifest.Entry) (*block.Block, error) {
 	if int(e.MinReader) > block.FormatVersion() {
 		return nil, fmt.Errorf("open block %s: it needs a reader of version %d: %w", e.ID, e.MinReader, block.ErrNewer)
 	}
-	return block.Open(context.Background(), backend.BlockObjects(l.store, id, e.ID), e.Meta(id), l.opts.Cache)
+	return block.Open(context.Background(), l.reads.BlockObjects(l.store, id, e.ID), e.Meta(id), l.opts.Cache)
 }
 
 // TraceIndex returns the tenant's trace index, or nil if none is available. The index may lack some blocks
