@@ -58,6 +58,9 @@ type Options struct {
 	Multitenancy bool
 	// Limits are the per-tenant limits. If nil, only the limits in Config apply.
 	Limits *limits.Source
+	// Prefetch starts to read what every query of a tenant needs from the store. It is called if the query has to wait
+	// for the tenant's limits anyway. It may be nil.
+	Prefetch func(context.Context, tenant.ID)
 	// Memory is charged for each response until it has been sent. It may be nil.
 	Memory *memory.Budget
 	// MaxMetricsRange is querier.max_metrics_range. It applies to tenants without a limit of their own. 0

@@ -150,6 +150,9 @@ func (o *Options) countRefusal(id tenant.ID, reason, key string) {
 func (f *Frontend) waitForSlot(ctx context.Context, id tenant.ID, q *query) *Error {
 	wait, cancel := context.WithTimeout(ctx, f.cfg.QueryTimeout/2)
 	defer cancel()
+	if f.opts.Prefetch != nil && f.opts.Limits.Stale(id) {
+		f.opts.Prefetch(ctx, id)
+	}
 	most := f.opts.Limits.Of(id).Query.Concurrency
 	leave, err := f.opts.Queries.slots.Enter(wait, string(id))
 	if err == nil {

@@ -35,6 +35,9 @@ func (p *process) buildFrontend(context.Context) error {
 	build := buildinfo.Read(version)
 	o := frontend.Options{Logger: p.component("frontend"), Metrics: frontend.NewMetrics(p.reg), Queries: p.queries, Multitenancy: p.c.Multitenancy, Limits: p.limits, Memory: p.queryMemory(), MaxMetricsRange: p.c.Querier.MaxMetricsRange,
 		Ready: (&ops{process: p}).readiness, Version: build.Version, Revision: build.Revision, Time: build.Time}
+	if p.querier != nil {
+		o.Prefetch = p.blocks.Prefetch
+	}
 	kept := p.withArchive(p.fullQuerier())
 	withRecords := records.Attach(kept)
 	q := frontend.WithLimits(withRecords, o)

@@ -17,10 +17,16 @@ import (
 // Run implements call.Runner. An archived trace has the spans of its copy and those that are still in blocks or
 // live, each of them once.
 func (s *Service) Run(ctx context.Context, c call.Call) (any, error) {
-	// The blocks are read first. Late spans are copied to the archive before their block expires, so in
-	// this order no span can be missed.
+	if c.Kind != call.Traces || s.o.Store == nil {
+		return s.blocks.Run(ctx, c)
+	}
+	for _, one := range c.Tenant.Each() {
+		s.o.Store.Prefetch(one)
+	}
+	// Late spans are copied to the archive before their block expires, so the archive is asked after the blocks.
+	// It then reads its index again if that has become too old, or if this process has changed it.
 	answer, err := s.blocks.Run(ctx, c)
-	if c.Kind != call.Traces || s.o.Store == nil || err != nil {
+	if err != nil {
 		return answer, err
 	}
 	ids, found := c.Request.(*call.Lookup).IDs, answer.(*call.List[*trace.Trace])

@@ -173,6 +173,7 @@ func (e *Env) Run(ctx context.Context, req Request, answer func(context.Context,
 	defer leavePool()
 	ctx, end := block.WithReadahead(block.WithUsage(ctx, &u), prefetchBytes)
 	defer end()
+	e.prefetchSmallObjects(ctx, req)
 	reader := redact.FromContext(ctx)
 	req.Explain = req.Explain && reader == nil // a plan reveals blocks, timings and what other users have cached
 	task, report := plan.TaskOf(ctx)

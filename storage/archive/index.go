@@ -172,6 +172,12 @@ func (c *indexCache) expire(t tenant.ID) {
 	}
 }
 
+func (c *indexCache) lastChange() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.changed
+}
+
 // get returns the last index that was read, or nil, and whether it was current at most maxAge ago.
 func (c *indexCache) get(t tenant.ID, maxAge time.Duration) (x *index, fresh bool) {
 	c.mu.Lock()

@@ -37,13 +37,30 @@ type refreshes struct {
 	swept  time.Time
 }
 
+// Prefetch starts to read the index from a remote store, if Has would have to.
+func (s *Store) Prefetch(t tenant.ID) {
+	if _, fresh := s.indexes.get(t, cacheAge); !fresh && !s.store.Local() {
+		s.refresh(t)
+	}
+}
+
 // indexWithoutHanging is like cachedIndex with cacheAge, but gives up early unless it is patient.
 func (s *Store) indexWithoutHanging(ctx context.Context, t tenant.ID, patient bool) (*index, error) {
 	known, fresh := s.indexes.get(t, cacheAge)
 	if fresh {
 		return known, nil
 	}
+	outdated := s.indexes.lastChange()
 	r := s.refresh(t)
+	x, err := r.await(ctx, known, patient)
+	if err == nil && r.began.Before(outdated) { // it was under way when this process changed an index
+		return s.refresh(t).await(ctx, x, patient)
+	}
+	return x, err
+}
+
+// await returns the result of a refresh, or known and an error if it gives up.
+func (r *refresh) await(ctx context.Context, known *index, patient bool) (*index, error) {
 	var giveUp <-chan time.Time
 	if !patient {
 		giveUp = time.After(time.Until(r.waitUntil))

@@ -83,6 +83,13 @@ func (l *List) View(ctx context.Context, id tenant.ID, atLeast uint64) (*manifes
 	return s, err
 }
 
+// Prefetch starts to read the manifests that View will need for one or several tenants, until ctx ends.
+func (l *List) Prefetch(ctx context.Context, id tenant.ID) {
+	for _, one := range id.Each() {
+		l.manifests.Prefetch(ctx, one, max(maxAge, MaxAge(ctx)))
+	}
+}
+
 // Open opens the block of a manifest entry. It reads nothing from the store.
 func (l *List) Open(id tenant.ID, e *manifest.Entry) (*block.Block, error) {
 	if int(e.MinReader) > block.FormatVersion() {

@@ -182,6 +182,9 @@ func (l *tenantManifest) rootMissing(ctx context.Context, old snapshot) (*State,
 	if !old.at.IsZero() {
 		return old.state, "", nil // writers create the root before the first block
 	}
+	if exists, err := l.hasKeys(ctx, string(l.id)+"/"); err != nil || !exists { // a new tenant costs only this request
+		return old.state, "", err
+	}
 	roots, err := l.roots(ctx)
 	if err != nil {
 		return nil, "", err
@@ -219,13 +222,8 @@ func (l *tenantManifest) rootMissing(ctx context.Context, old snapshot) (*State,
 	return l.rebuild(ctx, l.store, "")
 }
 
-// findRemains reports whether a tenant has blocks, and otherwise whether it has backups of tombstones. A new
-// tenant costs one request.
+// findRemains reports whether a tenant has blocks, and otherwise whether it has backups of tombstones.
 func (l *tenantManifest) findRemains(ctx context.Context) (blocks, tombstones bool, err error) {
-	exists, err := l.hasKeys(ctx, string(l.id)+"/")
-	if err != nil || !exists {
-		return false, false, err
-	}
 	blocks, err = l.hasKeys(ctx, string(l.id)+"/blocks/")
 	if err != nil || blocks {
 		return blocks, false, err

@@ -43,7 +43,7 @@ type Options struct {
 }
 
 // Manifests reads, caches and updates the manifests of all tenants in a store. It is safe for concurrent
-// use, and runs no background goroutines.
+// use. Only Prefetch starts a goroutine.
 type Manifests struct {
 	store    backend.Store
 	cluster  string
@@ -106,6 +106,17 @@ func (m *Manifests) forTenant(id tenant.ID) *tenantManifest {
 func (m *Manifests) Read(ctx context.Context, id tenant.ID, maxAge time.Duration) (*State, error) {
 	k, err := m.forTenant(id).read(ctx, time.Now().Add(-maxAge))
 	return k.state, err
+}
+
+// Prefetch starts a Read from a remote store in the background, unless the cached version will do. The read ends with
+// ctx. A Read that follows waits for it, and gets its result.
+func (m *Manifests) Prefetch(ctx context.Context, id tenant.ID, maxAge time.Duration) {
+	if m.store.Local() {
+		return
+	}
+	if l, at := m.forTenant(id), time.Now().Add(-maxAge); l.cached().at.Before(at) {
+		go func() { _, _ = l.read(ctx, at) }()
+	}
 }
 
 // Commit applies ops atomically in one version, and returns the first version known to contain them.

@@ -131,15 +131,15 @@ func (s *Source) recordRatios(ctx context.Context, id tenant.ID) {
 
 // reloadRatios reads a tenant's history, and adds a change of its settings. The caller holds e.loading. A tenant
 // without ratios costs one request when it comes into use.
-func (s *Source) reloadRatios(ctx context.Context, e *entry) error {
+func (s *Source) reloadRatios(ctx context.Context, store backend.Store, e *entry) error {
 	s.mu.Lock()
 	known := e.ratios
 	s.mu.Unlock()
-	if s.opts.Ratios == IgnoresRatios || known.history != nil && known.history.isEmpty() && len(known.configured) == 0 {
+	if !s.needsRatios(&known) {
 		return nil
 	}
 	written := false
-	stored, err := ratiosDoc(e.id).Update(ctx, s.opts.Store, func(h *ratioHistory) (next *ratioHistory, changed bool, err error) {
+	stored, err := ratiosDoc(e.id).Update(ctx, store, func(h *ratioHistory) (next *ratioHistory, changed bool, err error) {
 		switch {
 		case h == nil:
 			next, err = s.firstRatios(ctx, e, &known)
@@ -168,6 +168,11 @@ func (s *Source) reloadRatios(ctx context.Context, e *entry) error {
 		s.opts.Notify(e.id)
 	}
 	return nil
+}
+
+// needsRatios reports whether the store may have a history that matters to a tenant.
+func (s *Source) needsRatios(known *ratioState) bool {
+	return s.opts.Ratios != IgnoresRatios && (known.history == nil || !known.history.isEmpty() || len(known.configured) > 0)
 }
 
 // firstRatios returns the history of a tenant that has none in the store. Its ratios apply to all spans, as they have

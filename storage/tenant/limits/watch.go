@@ -3,6 +3,7 @@ package limits
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -91,10 +92,23 @@ func (s *Source) Changed(id tenant.ID) {
 // stale reports whether the store may have changes that were not read.
 func (e *entry) stale() bool { return e.changes.Load() != e.loadedChanges.Load() }
 
-// refreshIfStale reads a tenant's overrides before a request uses them, if they may have changed. An
-// unresponsive store delays only one request, not every request.
+// Stale reports whether Of would wait for a remote store, so that the caller can send its own requests meanwhile.
+func (s *Source) Stale(id tenant.ID) bool {
+	if s == nil || s.opts.Store == nil || s.opts.Store.Local() {
+		return false
+	}
+	return slices.ContainsFunc(id.Owner().Each(), func(one tenant.ID) bool { return s.mustRefresh(s.entry(one)) })
+}
+
+// mustRefresh reports whether a request has to read a tenant's overrides before it uses them. An unresponsive
+// store delays only one request, not every request.
+func (s *Source) mustRefresh(e *entry) bool {
+	return s.opts.Store != nil && !s.storeDown.Load() && e.stale()
+}
+
+// refreshIfStale reads a tenant's overrides if mustRefresh says so.
 func (s *Source) refreshIfStale(e *entry) {
-	if s.opts.Store == nil || s.storeDown.Load() || !e.stale() {
+	if !s.mustRefresh(e) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
@@ -123,8 +137,14 @@ func (s *Source) refresh(ctx context.Context, e *entry, needed func() bool) {
 // whether it succeeded.
 func (s *Source) reload(ctx context.Context, e *entry) bool {
 	s.mu.Lock()
-	known := e.tag
+	known, needsRatios := e.tag, s.needsRatios(&e.ratios)
 	s.mu.Unlock()
+	ratiosFrom := s.opts.Store
+	if needsRatios && !s.opts.Store.Local() && !e.failed.Load() {
+		var stop func()
+		ratiosFrom, stop = readAhead(ctx, s.opts.Store, ratiosDoc(e.id).Key)
+		defer stop()
+	}
 	doc, tag, err := s.fetch(ctx, e.id, known)
 	absent := errors.Is(err, backend.ErrNotFound)
 	s.storeDown.Store(err != nil && !absent && !errors.Is(err, backend.ErrNotModified) && !errors.Is(err, errDamaged))
@@ -141,7 +161,7 @@ func (s *Source) reload(ctx context.Context, e *entry) bool {
 		err = s.take(e, doc, tag, known)
 	}
 	if err == nil {
-		if err = s.reloadRatios(ctx, e); err != nil && ctx.Err() != nil {
+		if err = s.reloadRatios(ctx, ratiosFrom, e); err != nil && ctx.Err() != nil {
 			return false
 		}
 	}
