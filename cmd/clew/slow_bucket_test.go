@@ -37,8 +37,8 @@ func TestCostsOnASlowBucket(t *testing.T) {
 	withSlowBucket(t, 24, 5000, func(s *slowClew) {
 		hour, day := time.Hour, 24*time.Hour
 		for _, q := range []bucketQuestion{
-			{"trace", s.lookUp(s.oldTrace), "spanId", 7, 300},
-			{"absent trace", s.lookUp(absentTrace), "", 7, 20},
+			{"trace", s.lookUp(s.oldTrace), "spanId", 3, 300},
+			{"absent trace", s.lookUp(absentTrace), "", 3, 20},
 
 			{"search with many hits", s.search(`{ status = error }`, 20), "traceID", 7, 450},
 			{"search for all hits", s.search(`{ resource.service.name = "checkout" && duration > 100ms }`, 5000), "traceID", 17, 11000},
@@ -58,6 +58,15 @@ func TestCostsOnASlowBucket(t *testing.T) {
 			s.restart()
 			s.checkCost(q)
 		}
+
+		// After a pause, all small objects are checked at once.
+		s.checkCost(bucketQuestion{"another trace", s.lookUp(s.oldTrace), "spanId", 3, 300})
+		time.Sleep(7 * time.Second)
+		s.checkCost(bucketQuestion{"cached trace after a pause", s.lookUp(s.oldTrace), "spanId", 1, 1})
+
+		s.c.Querier.Concurrency = 2 // which makes the blocks many enough for the trace index
+		s.restart()
+		s.checkCost(bucketQuestion{"trace by the index", s.lookUp(s.oldTrace), "spanId", 5, 350})
 	})
 }
 

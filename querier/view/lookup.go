@@ -63,7 +63,8 @@ func (s *Set) readFragments(ctx context.Context, ids []trace.ID, within storage.
 			wanted = append(wanted, n)
 		}
 	}
-	s.addHolders(ids, wanted, within)
+	atOnce := s.lookUpsAtOnce(len(wanted), account)
+	mayHold := s.addHolders(ctx, ids, wanted, within, atOnce)
 	slices.SortFunc(wanted, func(a, b int) int { return bytes.Compare(ids[a][:], ids[b][:]) })
 	var sources []int32 // one job for each trace in each source
 	var traces []int    // by job
@@ -71,15 +72,11 @@ func (s *Set) readFragments(ctx context.Context, ids []trace.ID, within storage.
 	firstJob := make([]int, len(s.Sources)+1)
 	for i := range s.Sources {
 		for _, n := range wanted {
-			if e := s.Sources[i].Entry; e == nil || e.MayHold(&ids[n], false) || e.MayHold(&ids[n], true) {
+			if e := s.Sources[i].Entry; e == nil || mayHold(e, &ids[n]) {
 				sources, traces, jobIDs = append(sources, int32(i)), append(traces, n), append(jobIDs, ids[n])
 			}
 		}
 		firstJob[i+1] = len(sources)
-	}
-	atOnce := s.Concurrency
-	for len(wanted) > 1 && atOnce > 1 && !account.HasRoom(int64(atOnce)*lookUpBytes) { // a single trace is in few blocks
-		atOnce /= 2
 	}
 	var held atomic.Int64
 	checkHeld := func() error {
@@ -89,7 +86,9 @@ func (s *Set) readFragments(ctx context.Context, ids []trace.ID, within storage.
 		return nil
 	}
 	fragments := make([][]byte, len(sources))
-	err = s.ReadN(ctx, sources, atOnce, func(ctx context.Context, k int, src storage.Source) error {
+	jobs, sourcesOfJobs := firstOfEachSourceFirst(sources)
+	err = s.ReadN(ctx, sourcesOfJobs, atOnce, func(ctx context.Context, turn int, src storage.Source) error {
+		k := jobs[turn]
 		if err := checkHeld(); err != nil {
 			return err
 		}
@@ -130,6 +129,35 @@ func (s *Set) readFragments(ctx context.Context, ids []trace.ID, within storage.
 	return found, err
 }
 
+// remoteProbes is how many times querier.concurrency a lookup asks blocks in a bucket at a time. Most of them answer
+// from a Bloom filter, which takes a round trip and little memory.
+const remoteProbes = 4
+
+// lookUpsAtOnce returns how many jobs a lookup of some traces runs at a time.
+func (s *Set) lookUpsAtOnce(traces int, account *memory.Account) int {
+	atOnce := s.Concurrency
+	if room := account.Room() / 2 / lookUpBytes; s.Remote() && room > int64(atOnce) {
+		return int(min(room, int64(remoteProbes*atOnce)))
+	}
+	for traces > 1 && atOnce > 1 && !account.HasRoom(int64(atOnce)*lookUpBytes) { // a single trace is in few blocks
+		atOnce /= 2
+	}
+	return atOnce
+}
+
+// firstOfEachSourceFirst returns the order in which to run jobs that are sorted by source, and their sources in that
+// order. The jobs of a block mostly wait for the same Bloom filter, so as neighbours they would read the blocks in turn.
+func firstOfEachSourceFirst(sources []int32) (jobs []int, sourcesOfJobs []int32) {
+	for _, first := range [...]bool{true, false} {
+		for k, i := range sources {
+			if first == (k == 0 || sources[k-1] != i) {
+				jobs, sourcesOfJobs = append(jobs, k), append(sourcesOfJobs, i)
+			}
+		}
+	}
+	return jobs, sourcesOfJobs
+}
+
 // fragmentsOf is block.Block.Fragments for any source. Where traces share no pages, task k reads trace k.
 func fragmentsOf(ctx context.Context, src storage.Source, ids []trace.ID, k int, yield func(k int, spans []byte) error) error {
 	if part, ok := src.(*block.Part); ok {
@@ -142,21 +170,38 @@ func fragmentsOf(ctx context.Context, src storage.Source, ids []trace.ID, k int,
 	return yield(k, spans)
 }
 
-// addHolders adds the blocks that may have one of the wanted traces and were active in a time
-// range. Each block becomes one source, because it knows which of its parts has a trace.
-func (s *Set) addHolders(ids []trace.ID, wanted []int, within storage.TimeRange) {
+// indexTrips is how many round trips it takes to ask a trace index that is not cached.
+const indexTrips = 2
+
+// addHolders adds the blocks that may have one of the wanted traces and were active in a time range, and returns a
+// function that tells which traces. Each block becomes one source, because it knows which of its parts has a trace.
+// The trace index is asked if that is quicker than asking all blocks, atOnce at a time.
+func (s *Set) addHolders(ctx context.Context, ids []trace.ID, wanted []int, within storage.TimeRange, atOnce int) (mayHold func(*manifest.Entry, *trace.ID) bool) {
 	near := snapshot.Extent{From: within.Start, To: math.MaxUint64}
 	if within.End > 0 {
 		near.To = within.End
 	}
-	mayHold := func(e *manifest.Entry, p *manifest.Part, outOfWindow bool) bool {
+	partMayHold := func(e *manifest.Entry, p *manifest.Part, outOfWindow bool) bool {
 		active := snapshot.Extent{From: p.MinStart, To: max(p.MaxStart, p.MaxEnd)} // a span may end before it starts
 		return p.Traces > 0 && active.Overlaps(near) && slices.ContainsFunc(wanted, func(n int) bool { return e.MayHold(&ids[n], outOfWindow) })
 	}
+	var holders []*manifest.Entry
 	for _, e := range s.EntriesIn(within) {
-		if mayHold(e, &e.Normal, false) || mayHold(e, &e.OutOfWindow, true) {
-			s.Sources = append(s.Sources, snapshot.Source{Entry: e, OutOfWindow: e.Normal.Traces == 0})
-			s.Completeness.SourcesPlanned++
+		if partMayHold(e, &e.Normal, false) || partMayHold(e, &e.OutOfWindow, true) {
+			holders = append(holders, e)
 		}
 	}
+	mayHold = func(e *manifest.Entry, id *trace.ID) bool { return e.MayHold(id, false) || e.MayHold(id, true) }
+	if s.Remote() && len(holders) > indexTrips*atOnce {
+		byRange, byIndex := mayHold, s.Split.Holders(ctx, ids)
+		mayHold = func(e *manifest.Entry, id *trace.ID) bool { return byIndex.MayHold(e, id) && byRange(e, id) }
+		holders = slices.DeleteFunc(holders, func(e *manifest.Entry) bool {
+			return !slices.ContainsFunc(wanted, func(n int) bool { return mayHold(e, &ids[n]) })
+		})
+	}
+	for _, e := range holders {
+		s.Sources = append(s.Sources, snapshot.Source{Entry: e, OutOfWindow: e.Normal.Traces == 0})
+	}
+	s.Completeness.SourcesPlanned += len(holders)
+	return mayHold
 }

@@ -77,8 +77,8 @@ func BenchmarkPlan(b *testing.B) {
 			name   string
 			choose func(*Set)
 		}{
-			{"by ID", func(s *Set) { s.addHolders([]trace.ID{id}, []int{0}, storage.TimeRange{}) }},
-			{"by ID and day", func(s *Set) { s.addHolders([]trace.ID{id}, []int{0}, day) }},
+			{"by ID", func(s *Set) { s.addHolders(b.Context(), []trace.ID{id}, []int{0}, storage.TimeRange{}, 1) }},
+			{"by ID and day", func(s *Set) { s.addHolders(b.Context(), []trace.ID{id}, []int{0}, day, 1) }},
 			{"search of a day", func(s *Set) { s.InRange(day) }},
 			{"search of all", func(s *Set) { s.InRange(storage.TimeRange{}) }},
 		} {
