@@ -2,9 +2,9 @@
 // compare(), tag names and values, and the rollups of package rollup.
 //
 // A Job takes its sources in rounds of querier.concurrency. In each round it has the views
-// prepared, asks the planner for a method for each, and reads them concurrently. Afterwards it
-// joins the split traces. If a source fails on which others relied, it starts again without it,
-// if there is time for that.
+// prepared, asks the planner for a method for each, and reads them concurrently. Meanwhile it
+// requests what later rounds need from the store. Afterwards it joins the split traces. If a source
+// fails on which others relied, it starts again without it, if there is time for that.
 package exec
 
 import (
@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
 )
 
 // Aggregator accumulates the result of a query. One goroutine at a time uses it.
@@ -52,6 +53,8 @@ type Job[A Aggregator[A]] struct {
 	Programs []*engine.Program
 	// Rollup adds a view from its rollups. If ok is false it has added nothing, and the view is scanned.
 	Rollup func(ctx context.Context, to A, v view.View) (ok bool, err error)
+	// RollupNeeds, if not nil, says what Rollup reads of a block. The view may not be prepared.
+	RollupNeeds func(v view.View) snapshot.Needs
 	// Summary, if not nil, returns what a view's summary contributes, with the view's weight. If it returns nil, the
 	// view is scanned.
 	Summary func(ctx context.Context, v view.View) *Partial[A]
@@ -155,10 +158,8 @@ func (j *Job[A]) pass(ctx context.Context) (again bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	for round := range slices.Chunk(left, s.Concurrency) {
-		if err := j.round(ctx, round); err != nil {
-			return false, err
-		}
+	if err := j.rounds(ctx, left); err != nil {
+		return false, err
 	}
 	if err := j.addMerged(ctx); err != nil {
 		return false, err
@@ -183,8 +184,25 @@ func (j *Job[A]) mustRepeat(ctx context.Context) bool {
 	return j.Set.Stale() && (j.AfterPass != nil || !limited || !j.Set.NearlyOver(ctx) && time.Until(deadline) > 2*j.busy)
 }
 
-// round plans and reads some sources.
-func (j *Job[A]) round(ctx context.Context, sources []int32) error {
+// rounds reads some sources.
+func (j *Job[A]) rounds(ctx context.Context, left []int32) error {
+	ahead := j.Set.NewLookahead(ctx)
+	defer ahead.Stop()
+	if j.Summary == nil { // a summary needs nothing of its block
+		ahead.RequestHeaders(left, j.likelyNeeds)
+	}
+	for round := range slices.Chunk(left, j.Set.Concurrency) {
+		left = left[len(round):]
+		if err := j.round(ctx, round, ahead, left); err != nil {
+			return err
+		}
+		ahead.Pass(round)
+	}
+	return nil
+}
+
+// round plans and reads some sources, and looks ahead at later ones.
+func (j *Job[A]) round(ctx context.Context, sources []int32, ahead *snapshot.Lookahead, later []int32) error {
 	s := j.Set
 	if !j.KeepOpen {
 		s.FreeMemory(ctx)
@@ -201,7 +219,8 @@ func (j *Job[A]) round(ctx context.Context, sources []int32) error {
 		if j.Partials != nil {
 			cached[k] = j.Partials.Lookup(v)
 		}
-		facts[k] = plan.Source{Rollups: v.Rollups(), Cached: cached[k] != nil, Summary: j.Summary != nil && v.MayHaveSummaries(), Remote: v.Remote()}
+		facts[k] = j.factsOf(v)
+		facts[k].Cached = cached[k] != nil
 	}
 	began := time.Now()
 	j.worked = began
@@ -224,6 +243,11 @@ func (j *Job[A]) round(ctx context.Context, sources []int32) error {
 		}
 	}
 	jobs := view.SourcesOf(toRead)
+	ahead.Request(jobs, j.likelyNeeds)
+	// Whether a later source is cached is known only once it is prepared. A refreshed query lacks only the newest.
+	if len(jobs) > 0 && jobs[len(jobs)-1] == views[len(views)-1].Source {
+		ahead.Request(later, j.likelyNeeds)
+	}
 	atOnce := s.AtOnce(ctx, jobs)
 	err = s.ReadN(ctx, jobs, atOnce, func(ctx context.Context, k int, _ storage.Source) error {
 		return j.read(ctx, reading{toRead[k], methods[k], max(1, ConcurrentBatches/atOnce)})
@@ -242,6 +266,29 @@ func (j *Job[A]) round(ctx context.Context, sources []int32) error {
 		j.seen.Split = append(j.seen.Split, list...)
 	}
 	return ctx.Err()
+}
+
+func (j *Job[A]) factsOf(v view.View) plan.Source {
+	return plan.Source{Rollups: v.Rollups(), Summary: j.Summary != nil && v.MayHaveSummaries(), Remote: v.Remote()}
+}
+
+// likelyNeeds returns what the job reads of a block that is not cached. Preparing the block may change that.
+func (j *Job[A]) likelyNeeds(source int32) (n snapshot.Needs) {
+	v := j.Set.View(source)
+	switch method := plan.Build(j.Needs, []plan.Source{j.factsOf(v)}, j.Set.Rules).Methods[0]; {
+	case method == plan.Rollup && j.RollupNeeds != nil:
+		return j.RollupNeeds(v)
+	case method != plan.Scan:
+		return n
+	}
+	n.Sections = block.SearchSections
+	if j.Needs.SomeSpans || j.Unit != view.Values && j.Unit != view.Fragments {
+		n.Sections = block.ScanSections
+	}
+	if j.Set.OneIn(source) == 0 {
+		n.Columns = j.Empty.Reads
+	}
+	return n
 }
 
 // prepare returns the views of those of some sources that can be read.

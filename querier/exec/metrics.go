@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -58,6 +59,7 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	j.Rollup = func(ctx context.Context, to *metrics.Aggregator, v view.View) (bool, error) {
 		return metricsFromRollup(ctx, j, to, v)
 	}
+	j.RollupNeeds = func(v view.View) snapshot.Needs { return metricsRollupNeeds(j, v) }
 	counts := plan.Counts{ByRollupFields: m.CountsRemoved(), Subject: rollups.Operations, View: m.RollupView()}
 	if s.PlanRemoved(counts, m.Within()) {
 		j.First = func(ctx context.Context) error { return newSums(j).addRemoved(ctx) }
@@ -111,6 +113,21 @@ func pushDownMetrics(ctx context.Context, to *metrics.Aggregator, batches []view
 // minExemplarRows, which is normally one row group. It goes on while a series has no exemplar at all, up to
 // maxExemplarBatches and as long as the result fits into the cache.
 const minExemplarRows, maxExemplarBatches = 8 << 10, 8
+
+// metricsRollupNeeds is Job.RollupNeeds.
+func metricsRollupNeeds(j *Job[*metrics.Aggregator], v view.View) snapshot.Needs {
+	counter := j.Empty
+	if j.Partials != nil {
+		if own, ok := j.Partials.Begin(v); ok {
+			counter = own
+		}
+	}
+	n := snapshot.Needs{Sections: block.RollupSections(rollups.Operations, counter.RollupView())}
+	if counter.WantsExemplars() {
+		n.Sections, n.Columns, n.Batches = n.Sections|block.ScanSections, j.Empty.Reads, 1
+	}
+	return n
+}
 
 // metricsFromRollup is Job.Rollup.
 func metricsFromRollup(ctx context.Context, j *Job[*metrics.Aggregator], to *metrics.Aggregator, v view.View) (ok bool, err error) {

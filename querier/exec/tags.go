@@ -63,6 +63,7 @@ func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, 
 	cost := plan.ScanCost
 	if f, ok := operationFilterOf(req); ok {
 		j.Needs.Rollups, j.Rollup, cost = plan.OperationNames, f.addValues, plan.ListCost
+		j.RollupNeeds = func(v view.View) snapshot.Needs { return v.OperationsNeeds(within) }
 		if !f.names && f.name == nil { // all copies have one service
 			j.Unit = view.Fragments
 		}
@@ -151,6 +152,7 @@ func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, em
 		}
 		j.Sources, j.Needs.Rollups = s.InRange(within), plan.AttributeNames
 		j.Unit = view.Fragments // a merged span has the attributes of all its copies
+		j.RollupNeeds = view.View.AttributeNamesNeeds
 		j.Rollup = func(ctx context.Context, to *tags.Names, v view.View) (bool, error) {
 			names, err := v.AttributeNames(ctx)
 			to.Add(names)

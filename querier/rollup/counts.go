@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -135,6 +136,21 @@ type remainder struct {
 	fields []storage.Field
 	count  func(ctx context.Context, b storage.Batch, rows storage.Bitmap, to *rollups.Table) error
 	pack   func(*rollups.Table) rollups.Packed
+}
+
+// rollupNeeds is exec.Job.RollupNeeds.
+func (q *query) rollupNeeds(v view.View) snapshot.Needs {
+	digest, _ := v.Digest()
+	in := inputs{digest, snapshot.StartsOf(v.Bounds())}
+	resolution, _ := q.resolutionFor(in)
+	if q.clips(in) {
+		resolution = &q.clipped
+	}
+	n := snapshot.Needs{Sections: block.RollupSections(q.req.Subject, resolution.View)}
+	if len(q.req.Attributes) > 0 { // the index has the resources
+		n.Sections |= block.SearchSections
+	}
+	return n
 }
 
 // fromRollup is exec.Job.Rollup.

@@ -136,7 +136,7 @@ func (q *query) count(ctx context.Context, sources []int32) error {
 
 func (q *query) job(sources []int32) *exec.Job[*counts] {
 	return &exec.Job[*counts]{Set: q.set, Needs: Needs(q.req), Unit: view.Spans, Sources: sources, Empty: &counts{q: q},
-		Observe: observe, Rollup: fromRollup, Partials: q, Views: q.views, Days: q.days, AddDay: q.addDay, AddMerged: q.addMerged,
+		Observe: observe, Rollup: fromRollup, RollupNeeds: q.rollupNeeds, Partials: q, Views: q.views, Days: q.days, AddDay: q.addDay, AddMerged: q.addMerged,
 		BeforePass: func() { q.total = rollups.NewTotal(q.req) }}
 }
 

@@ -4,6 +4,7 @@
 // A search repeats these steps until no unread source can hold a newer trace than those it has:
 //
 //	nextRound  chooses the sources to read next, newest first
+//	lookAhead  requests those from the store, and the further ones that the matches so far suggest
 //	Skip       drops the blocks whose value filter rules out a match
 //	readRound  finds the newest matches in them, with a finder
 //	straddling adds the traces that may match because of spans outside the time range
@@ -86,6 +87,8 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 	if s.thinOut != nil { // it never stops early
 		tried = total
 	}
+	ahead, covered := set.NewLookahead(ctx), 0
+	defer ahead.Stop()
 	for width := 1; len(unread) > 0; {
 		// A trace with a match in an unread source starts no later than the newest fragment there.
 		// One that starts together with the last answer could still come before it by its ID.
@@ -99,7 +102,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 			}
 			break
 		}
-		round := unread[:s.nextRound(ctx, unread, width)]
+		round := s.lookAhead(ahead, unread, s.nextRound(ctx, unread, width), covered, len(s.newest.list)+len(pending))
 		skipped := len(s.filter.Skipped())
 		left, err := s.filter.Skip(ctx, slices.Clone(unread), len(round))
 		if err != nil {
@@ -114,6 +117,9 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 			}
 		}
 		found, err := s.readRound(ctx, round, s.filter.Skipped()[skipped:])
+		done := slices.Concat(round, s.filter.Skipped()[skipped:])
+		ahead.Pass(done)
+		covered += s.spansIn(done)
 		if over := new(snapshot.ReadLimitError); errors.As(err, &over) {
 			s.truncate(over, unread)
 			set.Completeness.SourcesPruned += len(left) - len(round)

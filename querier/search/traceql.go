@@ -202,7 +202,7 @@ func (s *traceSearch) spansets(ctx context.Context, found []split.Trace) (map[tr
 			whole.Add(c.Found, k)
 		}
 	}
-	err := s.set.Read(ctx, whole.Sources, func(ctx context.Context, n int, _ storage.Source) error {
+	err := s.set.ReadAhead(ctx, whole.Sources, s.shownNeeds(&whole), func(ctx context.Context, n int, _ storage.Source) error {
 		v := s.set.View(whole.Sources[n])
 		if s.columns.briefs.cover(v) {
 			return r.readBriefly(ctx, v, whole.Ordinals[n])

@@ -52,6 +52,15 @@ func (v View) AttributeNames(ctx context.Context) (_ []storage.Field, err error)
 	return names.fields, nil
 }
 
+// AttributeNamesNeeds returns what AttributeNames reads of a block.
+func (v View) AttributeNamesNeeds() (n snapshot.Needs) {
+	part, _ := v.source().BlockKey()
+	if _, ok := cachedAttributes.Get(v.set.Cache, cache.Key{Tenant: v.set.Tenant, Inputs: cache.DigestOf(part.Block)}); !ok {
+		n.Sections = block.NameSections
+	}
+	return n
+}
+
 // AddOperation receives an operation that some span has, perhaps more than once. Its strings may point
 // into a column.
 type AddOperation = func(service, name string, kind uint8)
@@ -89,14 +98,28 @@ func (l Listing) fromIndex(ctx context.Context, b *block.Block, since uint64, ad
 // OperationsWithin lists the operations of a block from its index, if all of its spans start within a time
 // range and the index has what is wanted. Otherwise ok is false. It needs plan.OperationNames.
 func (v View) OperationsWithin(ctx context.Context, t storage.TimeRange, l Listing, add AddOperation) (ok bool, err error) {
-	within := func(p *manifest.Part) bool {
-		return p.Traces == 0 || p.MinStart >= t.Start && (t.End == 0 || p.MaxStart < t.End)
-	}
 	b, isBlock := v.source().Handle.(*block.Part)
-	if e := v.source().Entry; e == nil || !isBlock || !within(&e.Normal) || !within(&e.OutOfWindow) {
+	if !isBlock || !v.blockIsWithin(t) {
 		return false, nil
 	}
 	return l.fromIndex(ctx, b.Block(), 0, add)
+}
+
+// OperationsNeeds returns what OperationsWithin reads of a block.
+func (v View) OperationsNeeds(t storage.TimeRange) (n snapshot.Needs) {
+	if v.blockIsWithin(t) {
+		n.Sections = block.OperationSections
+	}
+	return n
+}
+
+// blockIsWithin reports whether the source is a block of the manifest whose spans all start within a time range.
+func (v View) blockIsWithin(t storage.TimeRange) bool {
+	within := func(p *manifest.Part) bool {
+		return p.Traces == 0 || p.MinStart >= t.Start && (t.End == 0 || p.MaxStart < t.End)
+	}
+	e := v.source().Entry
+	return e != nil && within(&e.Normal) && within(&e.OutOfWindow)
 }
 
 // RecentOperations lists the operations of all live spans, and of the spans in blocks that started

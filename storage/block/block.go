@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Types for reading and writing the objects of a block.
@@ -236,6 +237,28 @@ const (
 	SectionValues    = index.SectionValues
 	SectionMapValues = index.SectionMapValues
 )
+
+// SectionSet is a set of sections of an index.
+type SectionSet = index.SectionSet
+
+// The sections that queries read together.
+var (
+	// SearchSections locate and describe the columns.
+	SearchSections = load.SearchSections
+	// ScanSections also have the trace table.
+	ScanSections = load.ScanSections
+	// OperationSections and NameSections list the operations and the attributes.
+	OperationSections = index.Sections(index.SectionOperations)
+	NameSections      = index.Sections(index.SectionNames)
+)
+
+// RollupSections returns the sections that Part.Rollup reads.
+func RollupSections(subject rollups.Subject, v rollups.View) SectionSet {
+	return 1<<index.SectionRollupInfo | 1<<index.RollupSection(subject, v.Tier())
+}
+
+// WholeIndexBytes is how much of indexes it pays to read whole, to save the round trip for their headers.
+const WholeIndexBytes = load.WholeIndexBytes
 
 // ParseIndexHeader reads the header from the front of an index object.
 func ParseIndexHeader(b []byte) (*IndexHeader, error) { return index.ParseHeader(b) }

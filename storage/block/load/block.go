@@ -21,16 +21,16 @@ import (
 // Block loads the parts of one block. It is safe for concurrent use. It retains only the index header; all
 // other decoded data is in the cache.
 type Block struct {
-	tenant          string
-	ID              ulid.ULID
-	objects         object.Objects
-	Cache           *cache.Cache // may be nil
-	gap             uint64       // unneeded bytes that may be read to save a request
-	meta            *meta.Meta
-	indexHeader     atomic.Pointer[index.Header] // once it was read
-	indexPrefetched atomic.Bool                  // see PrefetchIndex
-	lastMatch       atomic.Pointer[valueMatch]   // see GroupsWith
-	prefetched      prefetchedRanges
+	tenant      string
+	ID          ulid.ULID
+	objects     object.Objects
+	Cache       *cache.Cache // may be nil
+	gap         uint64       // unneeded bytes that may be read to save a request
+	meta        *meta.Meta
+	indexHeader atomic.Pointer[index.Header] // once it was read
+	lastMatch   atomic.Pointer[valueMatch]   // see GroupsWith
+	prefetched  prefetchedRanges
+	plan        indexPlan
 }
 
 // New returns the block that m describes, without reading or checking anything. c may be nil.
@@ -65,12 +65,7 @@ func (b *Block) Cached(p cache.Part, i, j int) bool {
 
 // Read reads a range of an object. It uses prefetched data if there is any.
 func (b *Block) Read(ctx context.Context, name string, off, length uint64) ([]byte, error) {
-	return b.readFor(ctx, name, off, length, int64(length))
-}
-
-// readFor is Read for a range that includes gaps. wanted is the number of bytes that the caller needs.
-func (b *Block) readFor(ctx context.Context, name string, off, length uint64, wanted int64) ([]byte, error) {
-	if data, err := b.takePrefetched(ctx, name, off, length, wanted); data != nil || err != nil {
+	if data, err := b.takePrefetched(ctx, name, off, length); data != nil || err != nil {
 		return data, err
 	}
 	return b.fetch(ctx, name, off, length)
@@ -127,8 +122,9 @@ func RowGroups(ctx context.Context) int {
 	return max(MinSearchers, runtime.GOMAXPROCS(0))
 }
 
-// ReleaseParts stops charging the query for some kinds of parts of the block.
+// ReleaseParts stops charging the query for some kinds of parts of the block, and for its prefetched index.
 func (b *Block) ReleaseParts(ctx context.Context, which func(cache.Part) bool) {
+	b.prefetched.forgetIndex()
 	memory.Of(ctx).ReleaseParts(func(key any) bool {
 		k, ok := key.(cache.Key)
 		return ok && k.Block == b.ID && k.Tenant == b.tenant && which(k.Part)

@@ -23,6 +23,12 @@ func (b *Block) IndexError(err error) error {
 	return fmt.Errorf("open block %s: %s: %w", b.ID, object.Index, err)
 }
 
+// IndexBytes returns the size of the index object.
+func (b *Block) IndexBytes() uint64 {
+	o, _ := b.meta.Object(object.Index)
+	return o.Size
+}
+
 // Header returns the header of the index object. The Block keeps its own reference, because insertion into
 // the cache is asynchronous.
 func (b *Block) Header(ctx context.Context) (*index.Header, error) {
@@ -30,8 +36,8 @@ func (b *Block) Header(ctx context.Context) (*index.Header, error) {
 		return h, nil
 	}
 	h, err := cache.Load(ctx, b.Cache, b.Key(cache.Header, 0, 0), func() (*index.Header, int64, error) {
-		o, _ := b.meta.Object(object.Index)
-		data, err := b.Read(ctx, object.Index, 0, min(o.Size, index.HeaderMax))
+		b.prefetchFront(ctx)
+		data, err := b.Read(ctx, object.Index, 0, min(b.IndexBytes(), index.HeaderMax))
 		if err != nil {
 			return nil, 0, err
 		}
@@ -40,51 +46,59 @@ func (b *Block) Header(ctx context.Context) (*index.Header, error) {
 	})
 	if err == nil {
 		b.indexHeader.Store(h)
-		b.prefetched.expect(object.Index, wantedOf(scannedSections(h)))
 	}
 	return h, err
 }
 
-// Sections reads and decompresses sections. Nearby sections share a request. The result may alias the
-// bytes that were read.
+// Sections reads and decompresses sections. Nearby sections share a request, and a query sends all requests at
+// once. The result may alias the bytes that were read.
 func (b *Block) Sections(ctx context.Context, want index.SectionSet) (*index.RawSections, error) {
 	h, err := b.Header(ctx)
 	if err != nil {
 		return nil, err
 	}
+	reads := b.sectionReads(h, want)
+	b.prefetchPlanned(ctx, h, reads)
 	raw := new(index.RawSections)
-	for i := 0; i < len(h.Sections); {
-		if !want.Has(h.Sections[i].ID) {
-			i++
+	var read ByteRange
+	for i := range h.Sections {
+		s := &h.Sections[i]
+		if !want.Has(s.ID) || s.ID > index.LastSection {
 			continue
 		}
-		from, to, next, wanted := h.Sections[i].Offset, h.Sections[i].Offset+h.Sections[i].Length, i+1, int64(h.Sections[i].Length)
-		for k := i + 1; k < len(h.Sections) && h.Sections[k].Offset <= to+b.gap; k++ {
-			if want.Has(h.Sections[k].ID) {
-				to, next, wanted = h.Sections[k].Offset+h.Sections[k].Length, k+1, wanted+int64(h.Sections[k].Length)
-			}
-		}
-		var data []byte
-		if to > from {
-			if data, err = b.readFor(ctx, object.Index, from, to-from, wanted); err != nil {
+		if s.Length == 0 {
+			if raw[s.ID], err = s.Unpack(nil, s.Offset); err != nil {
 				return nil, err
 			}
+			continue
 		}
-		for ; i < next; i++ {
-			s := &h.Sections[i]
-			if !want.Has(s.ID) || s.ID > index.LastSection {
-				continue
-			}
-			err := WithSlot(ctx, func() (err error) {
-				raw[s.ID], err = s.Unpack(data, from)
-				return err
-			})
-			if err != nil {
+		if !read.Has(s.Offset, s.Offset+s.Length) {
+			read.Off = reads[0].From
+			if read.Data, err = b.Read(ctx, object.Index, reads[0].From, reads[0].To-reads[0].From); err != nil {
 				return nil, err
 			}
+			reads = reads[1:]
+		}
+		err := WithSlot(ctx, func() (err error) {
+			raw[s.ID], err = s.Unpack(read.Data, read.Off)
+			return err
+		})
+		if err != nil {
+			return nil, err
 		}
 	}
 	return raw, nil
+}
+
+// sectionReads returns the ranges in which sections are read.
+func (b *Block) sectionReads(h *index.Header, want index.SectionSet) []Span {
+	var list []Span
+	for i := range h.Sections {
+		if s := &h.Sections[i]; want.Has(s.ID) && s.ID <= index.LastSection && s.Length > 0 {
+			list = append(list, Span{From: s.Offset, To: s.Offset + s.Length})
+		}
+	}
+	return joinSpans(list, b.gap)
 }
 
 // Index returns what searches need of the index, without the trace table.

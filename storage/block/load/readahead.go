@@ -125,10 +125,3 @@ func lengthOf(list []Span) (n int64) {
 	}
 	return n
 }
-
-func wantedOf(list []Span) (n int64) {
-	for _, s := range list {
-		n += s.Wanted
-	}
-	return n
-}

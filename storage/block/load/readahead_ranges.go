@@ -8,8 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/clewtrace/clew/storage/block/cache"
-	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
@@ -38,17 +36,22 @@ func (r *prefetchedRanges) find(object string, off, end uint64) *prefetchedRange
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, a := range r.list {
-		if a.object == object && a.off <= off && end <= a.end {
+		if a.has(object, off, end) {
 			return a
 		}
 	}
 	return nil
 }
 
-func (r *prefetchedRanges) add(a *prefetchedRange) {
+// add adds a range, unless another contains it. It reports whether it did.
+func (r *prefetchedRanges) add(a *prefetchedRange) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if slices.ContainsFunc(r.list, func(o *prefetchedRange) bool { return o.has(a.object, a.off, a.end) }) {
+		return false
+	}
 	r.list = append(r.list, a)
+	return true
 }
 
 // taken records that wanted bytes at off were consumed. It drops the range once all its wanted bytes are
@@ -97,6 +100,10 @@ func (r *prefetchedRanges) forget(which func(*prefetchedRange) bool) {
 	r.list = slices.DeleteFunc(r.list, which)
 }
 
+func (a *prefetchedRange) has(object string, off, end uint64) bool {
+	return a.object == object && a.off <= off && end <= a.end
+}
+
 func (a *prefetchedRange) within(s Span) bool {
 	return a.object == object.Data && s.From <= a.off && a.end <= s.To
 }
@@ -109,9 +116,8 @@ func (a *prefetchedRange) release() {
 	}
 }
 
-// takePrefetched returns prefetched bytes, of which the caller needs wanted. It returns nil if the range
-// was not prefetched or the prefetch failed.
-func (b *Block) takePrefetched(ctx context.Context, object string, off, length uint64, wanted int64) ([]byte, error) {
+// takePrefetched returns prefetched bytes. It returns nil if the range was not prefetched or the prefetch failed.
+func (b *Block) takePrefetched(ctx context.Context, object string, off, length uint64) ([]byte, error) {
 	a := b.prefetched.find(object, off, off+length)
 	if a == nil {
 		return nil, nil
@@ -125,7 +131,7 @@ func (b *Block) takePrefetched(ctx context.Context, object string, off, length u
 		b.prefetched.taken(a, math.MaxUint64, math.MaxInt64)
 		return nil, nil // the caller repeats the read and gets the error itself
 	}
-	defer b.prefetched.taken(a, off, wanted)
+	defer b.prefetched.taken(a, off, int64(length))
 	return a.data[off-a.off:][:length:length], nil
 }
 
@@ -133,24 +139,15 @@ func (b *Block) takePrefetched(ctx context.Context, object string, off, length u
 func (b *Block) startPrefetch(ctx context.Context, a *readahead, object string, ranges []Span) {
 	for _, s := range ranges {
 		r := &prefetchedRange{object: object, off: s.From, end: s.To, query: a, done: make(chan struct{}), untaken: s.Wanted}
-		b.prefetched.add(r)
+		if !b.prefetched.add(r) {
+			a.release(int64(s.To - s.From))
+			continue
+		}
 		a.run(ctx, func(ctx context.Context) {
 			defer close(r.done)
 			defer r.release()
 			r.data, r.err = b.fetch(ctx, r.object, r.off, r.end-r.off)
 		})
-	}
-}
-
-// expect sets the number of wanted bytes for a prefetch that starts at the beginning of an object, once
-// that number is known.
-func (r *prefetchedRanges) expect(object string, bytes int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, a := range r.list {
-		if a.object == object && a.off == 0 {
-			a.untaken = bytes
-		}
 	}
 }
 
@@ -180,44 +177,17 @@ func (b *Block) UsePrefetched(from, to uint64) (done func()) {
 	return b.prefetched.use(Span{From: from, To: to})
 }
 
+// DropPrefetched drops all prefetched ranges. What is needed later is read on demand.
+func (b *Block) DropPrefetched() {
+	b.prefetched.mu.Lock()
+	defer b.prefetched.mu.Unlock()
+	b.prefetched.forget(func(*prefetchedRange) bool { return true })
+}
+
 // NotPrefetched coalesces ranges of data.parquet into requests, and returns those that are not prefetched.
 func (b *Block) NotPrefetched(list []Span) []Span {
 	slices.SortFunc(list, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
 	return slices.DeleteFunc(joinSpans(slices.Compact(list), b.gap), func(s Span) bool {
 		return b.prefetched.find(object.Data, s.From, s.To) != nil
 	})
-}
-
-// wholeIndex is the size of the largest index that is read whole with one request, about the index of a
-// million spans. A larger index is mostly trace table, which is read on demand.
-const wholeIndex = 2 << 20
-
-// PrefetchIndex prefetches a small index. It skips a block that was read before, because little or none of
-// its index is then missing from memory.
-func (b *Block) PrefetchIndex(ctx context.Context) {
-	a := readaheadOf(ctx)
-	if a == nil || b.Local() || b.Cached(cache.Index, 0, 0) || b.indexPrefetched.Swap(true) {
-		return
-	}
-	o, _ := b.meta.Object(object.Index)
-	all := Span{0, o.Size, int64(o.Size)}
-	if h := b.indexHeader.Load(); h != nil {
-		if filter := SectionOf(h, index.SectionValues); filter != nil { // it is large, and at the end
-			all = Span{0, filter.Offset, wantedOf(scannedSections(h))}
-		}
-	}
-	if all.To <= wholeIndex && a.reserveIndex(ctx, b, int64(all.To)) {
-		b.startPrefetch(ctx, a, object.Index, []Span{all})
-	}
-}
-
-// scannedSections returns the byte ranges of the sections that a column scan needs.
-func scannedSections(h *index.Header) (out []Span) {
-	want := SearchSections | 1<<index.SectionTraceIDs | 1<<index.SectionTraces
-	for i := range h.Sections {
-		if s := &h.Sections[i]; want.Has(s.ID) && s.Length > 0 {
-			out = append(out, Span{s.Offset, s.Offset + s.Length, int64(s.Length)})
-		}
-	}
-	return out
 }

@@ -139,7 +139,8 @@ func TestIndexesLeaveRoom(t *testing.T) {
 	for range 30 {
 		b := prefetchBlock(o)
 		b.meta.Objects = []object.Info{{Name: object.Index, Size: 10}}
-		b.PrefetchIndex(ctx)
+		b.PlanScan()
+		b.prefetchFront(ctx)
 		a.wg.Wait()
 	}
 	if reserved := a.reserve(ctx, 50, false); len(o.asked) != 30 || !reserved {

@@ -71,6 +71,7 @@ func (t *Traces) seek(w *index.TraceIterator, trace int, scratch []index.TraceSe
 // TraceTable returns the trace table.
 func (b *Block) TraceTable(ctx context.Context) (*Traces, error) {
 	t, err := cache.Load(ctx, b.Cache, b.Key(cache.Traces, 0, 0), func() (*Traces, int64, error) {
+		b.planTraces()
 		ids, err := b.IDs(ctx)
 		if err != nil {
 			return nil, 0, err
@@ -163,6 +164,9 @@ type traceRows struct {
 
 // TraceList returns the IDs and first rows of the block's traces.
 func (b *Block) TraceList(ctx context.Context) (*TraceList, error) {
+	if !b.Local() && !b.Cached(cache.TraceRows, 0, 0) {
+		b.planTraces()
+	}
 	ids, err := b.IDs(ctx)
 	if err != nil {
 		return nil, err

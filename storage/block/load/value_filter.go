@@ -57,14 +57,9 @@ func (b *Block) GroupsWith(ctx context.Context, w *valuefilter.Wanted) (*valuefi
 	return groups, nil
 }
 
-// smallIndex is the size of the largest index that a lookup of a value reads whole, to save requests.
-const smallIndex = 2 * mergeGap
-
 // filterHeader returns the header of the index for a lookup of a value.
 func (b *Block) filterHeader(ctx context.Context) (*index.Header, error) {
-	if o, _ := b.meta.Object(object.Index); o.Size <= smallIndex && b.indexHeader.Load() == nil {
-		b.PrefetchIndex(ctx)
-	}
+	b.PlanHeader(ScanSections, false)
 	return b.Header(ctx)
 }
 
@@ -212,8 +207,7 @@ func (f *filterReader) readTogether(ctx context.Context, numbers []int, pieces [
 		pieces[i], err = cache.Load(ctx, f.b.Cache, f.b.Key(cache.Values, k, int(f.section.ID)), func() (_ *valuefilter.Piece, _ int64, err error) {
 			if data == nil {
 				first = k
-				// No bytes count as wanted, so that a prefetched index stays for the scan that may follow.
-				if data, err = f.b.readFor(ctx, object.Index, f.section.Offset+uint64(k)*f.PieceBytes, uint64(last-k+1)*f.PieceBytes, 0); err != nil {
+				if data, err = f.b.Read(ctx, object.Index, f.section.Offset+uint64(k)*f.PieceBytes, uint64(last-k+1)*f.PieceBytes); err != nil {
 					return nil, 0, err
 				}
 			}

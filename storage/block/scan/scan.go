@@ -26,7 +26,7 @@ import (
 // Batches returns the batches of the normal or the out-of-window traces of a block. A batch is one row group,
 // or several if a trace continues from one row group into the next.
 func Batches(ctx context.Context, b *load.Block, outOfWindow bool) ([]storage.Batch, error) {
-	b.PrefetchIndex(ctx)
+	b.PlanScan()
 	x, err := b.Index(ctx)
 	if err != nil {
 		return nil, err
