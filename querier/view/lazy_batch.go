@@ -4,12 +4,13 @@ import (
 	"context"
 	"sync"
 
+	"github.com/clewtrace/clew/internal/engine/exemplars"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 )
 
 // Lazy returns a function that gives the batches of a block by number without opening it. Such a
-// batch supports only Column and Prefetch. It serves the exemplars of a cached partial aggregate,
+// batch supports only what exemplars.Read needs. It serves the exemplars of a cached partial aggregate,
 // of which few are ever read.
 func (v View) Lazy() func(n int) storage.Batch {
 	src := &lazySource{view: v}
@@ -63,13 +64,41 @@ func (b *lazyBatch) Column(ctx context.Context, f storage.Field) (storage.Column
 	return opened.Column(ctx, f)
 }
 
-// Prefetch implements storage.Prefetcher. It does not wait for the block to be opened.
-func (b *lazyBatch) Prefetch(ctx context.Context, fields []storage.Field, wait bool, claim func() bool) {
-	block.Ahead(ctx, func(ctx context.Context) {
+// ByPage implements storage.Paged.
+func (b *lazyBatch) ByPage(ctx context.Context, f storage.Field) bool {
+	opened, _ := b.open(ctx) // Column reports the error
+	p, ok := opened.(storage.Paged)
+	return ok && p.ByPage(ctx, f)
+}
+
+// Page implements storage.Paged.
+func (b *lazyBatch) Page(ctx context.Context, f storage.Field, row int) (c storage.Column, from, to int, err error) {
+	opened, err := b.open(ctx)
+	if err != nil {
+		return nil, 0, 0, err
+	}
+	return opened.(storage.Paged).Page(ctx, f, row)
+}
+
+// PrefetchPages implements exemplars.PagePrefetcher. It does not wait for the block to be opened.
+func (b *lazyBatch) PrefetchPages(ctx context.Context, fields []storage.Field, rows []int) bool {
+	prefetch := func(ctx context.Context) {
 		if opened, err := b.open(ctx); err == nil {
-			if p, ok := opened.(storage.Prefetcher); ok {
-				p.Prefetch(ctx, fields, wait, claim)
-			}
+			exemplars.Prefetch(ctx, opened, fields, rows)
 		}
-	})
+	}
+	if v := b.source.view; v.set.Opened(v.Source) != nil {
+		prefetch(ctx)
+	} else {
+		block.Ahead(ctx, prefetch)
+	}
+	return true
+}
+
+// UsePrefetched implements storage.PrefetchUser. It waits for no read.
+func (b *lazyBatch) UsePrefetched() (done func()) {
+	if o := b.source.view.set.Opened(b.source.view.Source); o != nil {
+		return storage.UsePrefetched(o.Batches[b.n])
+	}
+	return func() {}
 }

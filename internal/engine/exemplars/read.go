@@ -73,7 +73,8 @@ func readSpans(ctx context.Context, list []*Span) error {
 	var from *Batch
 	var fields [3]fieldTexts // one for each of exemplarReads
 	check := storage.NewCancelCheck(ctx)
-	prefetch := prefetcher{list: list}
+	prefetch, done := prefetcher{list: list}, func() {}
+	defer func() { done() }()
 	for _, e := range list {
 		if err := check.Step(1); err != nil {
 			return err
@@ -83,7 +84,8 @@ func readSpans(ctx context.Context, list []*Span) error {
 		}
 		if e.Batch != from {
 			prefetch.next(ctx)
-			from = e.Batch
+			done()
+			from, done = e.Batch, storage.UsePrefetched(e.Batch.Batch)
 			for i, f := range exemplarReads {
 				fields[i] = fieldTexts{batch: from.Batch, field: f}
 			}
@@ -158,9 +160,36 @@ func (a *prefetcher) next(ctx context.Context) {
 		}
 		a.last = from
 		a.pending++
-		if b, ok := from.Batch.(storage.Prefetcher); ok {
-			b.Prefetch(ctx, exemplarReads, false, func() bool { return true })
+		Prefetch(ctx, from.Batch, exemplarReads, a.rowsIn(from))
+	}
+}
+
+// rowsIn returns the rows of the next exemplars, which are in a batch, in ascending order.
+func (a *prefetcher) rowsIn(b *Batch) (rows []int) {
+	for i := 0; i < len(a.list) && a.list[i].Batch == b; i++ {
+		rows = append(rows, a.list[i].Row)
+		for _, row := range a.list[i].EqualRows {
+			rows = append(rows, int(row))
 		}
+	}
+	slices.Sort(rows)
+	return rows
+}
+
+// PagePrefetcher is a storage.Paged that can request the pages of some ascending rows from remote storage. PrefetchPages
+// returns false if the whole columns are the better choice.
+type PagePrefetcher interface {
+	PrefetchPages(ctx context.Context, fields []storage.Field, rows []int) bool
+}
+
+// Prefetch requests fields for some ascending rows of a batch, without waiting. Exemplars have the smallest trace IDs, so
+// they mostly lie in the first page.
+func Prefetch(ctx context.Context, b storage.Batch, fields []storage.Field, rows []int) {
+	if p, ok := b.(PagePrefetcher); ok && p.PrefetchPages(ctx, fields, rows) {
+		return
+	}
+	if p, ok := b.(storage.Prefetcher); ok {
+		p.Prefetch(ctx, fields, false, func() bool { return true })
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/load"
+	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/columns"
 )
@@ -20,12 +22,41 @@ func (r *columnReader) pagedColumn(f storage.Field) (col int, typ columns.ValueT
 	return -1, 0
 }
 
-// ByPage implements storage.Paged. It returns false for remote data, where waiting for several requests
-// takes longer than decoding the whole column.
+// ByPage implements storage.Paged. It returns false for remote data that PrefetchPages has not
+// requested, because waiting for several requests takes longer than decoding the whole column.
 func (b *batch) ByPage(ctx context.Context, f storage.Field) bool {
 	col, _ := b.pagedColumn(f)
 	g := b.groups[0]
-	return col >= 0 && len(b.groups) == 1 && len(g.Group.Pages) >= 2 && !g.IsCached(col) && g.OnDisk(ctx, col)
+	return col >= 0 && len(b.groups) == 1 && len(g.Group.Pages) >= 2 && !g.IsCached(col) && (b.hasPages.Load() || g.OnDisk(ctx, col))
+}
+
+// PrefetchPages requests what Page needs for some ascending rows, without waiting. It returns false if the whole columns
+// are the better choice.
+func (b *batch) PrefetchPages(ctx context.Context, fields []storage.Field, rows []int) bool {
+	g := b.groups[0]
+	pages := g.pagesOf(rows)
+	if len(b.groups) > 1 || 2*len(pages) > len(g.Group.Pages) {
+		return false
+	}
+	missing := func() (list []load.Span) {
+		r := b.b.Group(b.x, g.Number, 0)
+		var places []page.Place
+		for _, f := range fields {
+			col, _ := b.pagedColumn(f)
+			for i := 0; i < len(pages) && col >= 0 && !g.IsCached(col) && !g.OnDisk(ctx, col); i++ {
+				places = r.Missing(places, []int{col}, pages[i].page)
+			}
+		}
+		for _, p := range places {
+			list = append(list, load.Span{From: p.Offset, To: p.Offset + uint64(p.Size), Wanted: int64(p.Size)})
+		}
+		return b.b.NotPrefetched(list)
+	}
+	b.b.Prefetch(ctx, missing, false, func() bool {
+		b.hasPages.Store(true)
+		return true
+	})
+	return true
 }
 
 // Page implements storage.Paged. ByPage must have returned true for the field.

@@ -103,6 +103,8 @@ type batch struct {
 	rows   int
 	traces atomic.Pointer[storage.TraceRows] // set on first use
 	facts  weak.Pointer[keptFacts]
+
+	hasPages atomic.Bool // PrefetchPages has sent requests
 }
 
 // Rows implements storage.Batch.
