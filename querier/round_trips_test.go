@@ -68,7 +68,7 @@ func waitsFor(t *testing.T, query *traceql.Query, shared bool) (first, again int
 		t.Fatal(err)
 	}
 	defer cache.Close()
-	store := remoteBlocks(t, cache, blocks, shared)
+	store := remoteBlocks(t, cache, blocks, 10, shared)
 	q := newQuerier(sets(nil), store)
 	var waits [2]int
 	for n := range waits {
@@ -82,8 +82,8 @@ func waitsFor(t *testing.T, query *traceql.Query, shared bool) (first, again int
 
 // remoteBlocks returns blocks with several row groups and a latency for each read. They cover one minute
 // each, or overlap and share traces.
-func remoteBlocks(t *testing.T, cache *block.Cache, blocks int, shared bool) *memoryBlocks {
-	const spansOfBlock, groups = 1200, 10
+func remoteBlocks(t *testing.T, cache *block.Cache, blocks, groups int, shared bool) *memoryBlocks {
+	const spansOfBlock = 1200
 	rng := rand.New(rand.NewPCG(1, 1))
 	store := newMemoryBlocks(cache)
 	for n := range blocks {

@@ -42,9 +42,10 @@ type Lookahead struct {
 	ctx context.Context
 	end func() // nil until something was requested
 
-	isOff  bool
-	isCold bool           // the query has sent requests, so it may lack columns of a block whose index it has
-	idle   map[int32]bool // sources of which nothing had to be requested
+	isOff     bool
+	hasRemote bool
+	isCold    bool           // the query has sent requests, so it may lack columns of a block whose index it has
+	idle      map[int32]bool // sources of which nothing had to be requested
 
 	mu     sync.Mutex
 	blocks map[int32]*aheadBlock
@@ -101,10 +102,12 @@ func (l *Lookahead) remote(i int32) *block.Part {
 		return nil
 	}
 	part, ok := src.Handle.(*block.Part)
-	// All blocks are in the same store. Without a cache, the query would not find what was decoded for it.
-	if l.isOff = !ok || part.Block().Local() || part.Block().Cache == nil; l.isOff {
+	// Without a cache, the query would not find what was decoded for it.
+	if !ok || part.Block().Local() || part.Block().Cache == nil {
+		l.isOff = !l.hasRemote // the first block tells for the store
 		return nil
 	}
+	l.hasRemote = true
 	return part
 }
 
