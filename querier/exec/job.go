@@ -21,7 +21,6 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
 )
 
 // Aggregator accumulates the result of a query. One goroutine at a time uses it.
@@ -281,9 +280,9 @@ func (j *Job[A]) likelyNeeds(source int32) (n snapshot.Needs) {
 	case method != plan.Scan:
 		return n
 	}
-	n.Sections = block.SearchSections
-	if j.Needs.SomeSpans || j.Unit != view.Values && j.Unit != view.Fragments {
-		n.Sections = block.ScanSections
+	n.AddScan()
+	if j.Needs.SomeSpans || j.Unit == view.Spans || j.Unit == view.Traces {
+		n.AddTraces()
 	}
 	if j.Set.OneIn(source) == 0 {
 		n.Columns = j.Empty.Reads

@@ -10,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -122,9 +121,10 @@ func metricsRollupNeeds(j *Job[*metrics.Aggregator], v view.View) snapshot.Needs
 			counter = own
 		}
 	}
-	n := snapshot.Needs{Sections: block.RollupSections(rollups.Operations, counter.RollupView())}
+	n := snapshot.RollupNeeds(rollups.Operations, counter.RollupView())
 	if counter.WantsExemplars() {
-		n.Sections, n.Columns, n.Batches = n.Sections|block.ScanSections, j.Empty.Reads, 1
+		n.AddTraces()
+		n.Columns, n.Batches = j.Empty.Reads, 1
 	}
 	return n
 }

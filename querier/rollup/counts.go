@@ -13,7 +13,6 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -146,9 +145,9 @@ func (q *query) rollupNeeds(v view.View) snapshot.Needs {
 	if q.clips(in) {
 		resolution = &q.clipped
 	}
-	n := snapshot.Needs{Sections: block.RollupSections(q.req.Subject, resolution.View)}
+	n := snapshot.RollupNeeds(q.req.Subject, resolution.View)
 	if len(q.req.Attributes) > 0 { // the index has the resources
-		n.Sections |= block.SearchSections
+		n.AddScan()
 	}
 	return n
 }

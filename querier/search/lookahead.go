@@ -8,7 +8,6 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
 )
 
 const (
@@ -49,7 +48,8 @@ func (s *search) spansIn(sources []int32) (spans int) {
 
 // needs returns what finding the matches reads of a block.
 func (s *search) needs(source int32) snapshot.Needs {
-	n := snapshot.Needs{Sections: block.ScanSections, Filter: s.filter}
+	n := snapshot.Needs{Filter: s.filter}
+	n.AddTraces()
 	switch f := s.columns; {
 	case f == nil:
 	case f.floor.rulesOut(source):

@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Needs is what a query expects to read of a block. A wrong guess costs only requests.
@@ -21,6 +22,17 @@ type Needs struct {
 	// Batches is of how many batches at most the columns are requested. Zero means aheadBatches.
 	Batches int
 }
+
+// RollupNeeds returns what a view of a block's rollups needs.
+func RollupNeeds(subject rollups.Subject, v rollups.View) Needs {
+	return Needs{Sections: block.RollupSections(subject, v)}
+}
+
+// AddScan adds what opening the block needs.
+func (n *Needs) AddScan() { n.Sections |= block.SearchSections }
+
+// AddTraces is AddScan for a query that also tells the traces of spans.
+func (n *Needs) AddTraces() { n.Sections |= block.ScanSections }
 
 const (
 	// aheadPerRead is how many blocks a query looks ahead for each that it may read at a time.
