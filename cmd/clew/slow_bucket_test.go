@@ -40,11 +40,11 @@ func TestCostsOnASlowBucket(t *testing.T) {
 			{"trace", s.lookUp(s.oldTrace), "spanId", 3, 300},
 			{"absent trace", s.lookUp(absentTrace), "", 3, 20},
 
-			{"search with many hits", s.search(`{ status = error }`, 20), "traceID", 7, 450},
-			{"search for all hits", s.search(`{ resource.service.name = "checkout" && duration > 100ms }`, 5000), "traceID", 17, 11000},
-			{"search without hits", s.search(`{ span.user.id = "nobody" }`, 20), "", 6, 4500},
-			{"list of services", s.tempo("v2/search/tag/resource.service.name/values", nil), "checkout", 8, 450},
-			{"rate with exemplars", s.tempo("metrics/query_range", url.Values{"q": {`{ } | rate() by (resource.service.name)`}, "step": {"300"}}), "exemplars", 15, 10000},
+			{"search with many hits", s.search(`{ status = error }`, 20), "traceID", 5, 450},
+			{"search for all hits", s.search(`{ resource.service.name = "checkout" && duration > 100ms }`, 5000), "traceID", 7, 10000},
+			{"search without hits", s.search(`{ span.user.id = "nobody" }`, 20), "", 4, 4500},
+			{"list of services", s.tempo("v2/search/tag/resource.service.name/values", nil), "checkout", 4, 450},
+			{"rate with exemplars", s.tempo("metrics/query_range", url.Values{"q": {`{ } | rate() by (resource.service.name)`}, "step": {"300"}}), "exemplars", 5, 9000},
 
 			{"start page, hour", s.page(hour, startPage), "storefront", 11, 5500},
 			{"start page, day", s.page(day, startPage), "storefront", 16, 18000},
