@@ -33,8 +33,8 @@ type deploymentsAnswer struct {
 	Omitted int               `json:"omitted,omitempty"`
 }
 
-// deployments returns the versions that appeared, in all services or in one. Versions are not indexed, so
-// it reads spans and querier.max_metrics_range applies.
+// deployments returns the versions that appeared, in all services or in one. It reads the spans of blocks
+// without summaries, so querier.max_metrics_range applies.
 func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	most := a.fe.MaxMetricsRange(t)

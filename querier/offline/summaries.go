@@ -7,6 +7,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/usage"
 	"github.com/clewtrace/clew/querier/exec"
+	"github.com/clewtrace/clew/querier/rollup"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
@@ -14,7 +15,7 @@ import (
 )
 
 // summaries are those that the compactor stores for each large block.
-var summaries = []view.Summary{exec.ErrorsSummary, exec.CallsSummary, view.BlockSummary(usage.SummaryKind, usage.Summarize)}
+var summaries = []view.Summary{exec.ErrorsSummary, rollup.ResourcesSummary, exec.CallsSummary, view.BlockSummary(usage.SummaryKind, usage.Summarize)}
 
 // StoreSummaries computes the summaries that notes wants of its blocks, within a memory budget. The compactor
 // calls it, with the derived.Rules in ctx.

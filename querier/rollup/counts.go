@@ -146,7 +146,7 @@ func (q *query) rollupNeeds(v view.View) snapshot.Needs {
 		resolution = &q.clipped
 	}
 	n := snapshot.RollupNeeds(q.req.Subject, resolution.View)
-	if len(q.req.Attributes) > 0 { // the index has the resources
+	if len(q.req.Attributes) > 0 && !q.expectsResources(v) { // the index has the resources
 		n.AddScan()
 	}
 	return n
@@ -159,9 +159,17 @@ func fromRollup(ctx context.Context, c *counts, v view.View) (ok bool, err error
 	if c.clipped {
 		resolution = &q.clipped
 	}
+	waitForResources := q.startResources(ctx, v)
 	stored, ok, err := v.Rollup().Rollup(ctx, q.req.Subject, resolution.View)
+	resources := waitForResources()
 	if !ok || err != nil {
 		return false, err
+	}
+	if resources != nil {
+		if sum, ok := resources.Group(&stored, resolution.View, q.req.Attributes); ok {
+			c.rollup = &sum
+			return true, nil
+		}
 	}
 	reduce := q.reduceOperations
 	if q.req.Subject == rollups.Edges {

@@ -26,6 +26,11 @@
 // A block is scanned if its index cannot answer exactly. For example, the index has no span attributes, and may have an
 // older format or have been counted under other rules. The compactor rewrites outdated blocks in the background.
 //
+// # Resource attributes
+//
+// A block's rollup gets the values that most resources of each service have, and only the other spans are counted. For
+// versions, images and namespaces, the compactor stores both as a summary of the block (resources.go).
+//
 // # Removed spans
 //
 // Removed spans cannot be scanned. If an older format or another table of dialects has counted them, their keys are

@@ -14,7 +14,7 @@ import (
 // versionsBefore is how long a version must be absent before a window to count as new.
 const versionsBefore = 30 * time.Minute
 
-// MarkReader finds the deployment markers of a tenant. Versions are not indexed, so it reads spans.
+// MarkReader finds the deployment markers of a tenant. It reads the spans of blocks without summaries.
 type MarkReader struct {
 	Source rollups.Source
 	Tenant tenant.ID
