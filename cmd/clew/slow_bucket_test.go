@@ -17,6 +17,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/loadgen"
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -42,18 +43,19 @@ func TestCostsOnASlowBucket(t *testing.T) {
 
 			{"search with many hits", s.search(`{ status = error }`, 20), "traceID", 5, 450},
 			{"search for all hits", s.search(`{ resource.service.name = "checkout" && duration > 100ms }`, 5000), "traceID", 7, 10000},
-			{"search without hits", s.search(`{ span.user.id = "nobody" }`, 20), "", 4, 4500},
+			{"search without hits", s.search(`{ span.user.id = "nobody" }`, 20), "", 5, 4500},
 			{"list of services", s.tempo("v2/search/tag/resource.service.name/values", nil), "checkout", 4, 450},
 			{"rate with exemplars", s.tempo("metrics/query_range", url.Values{"q": {`{ } | rate() by (resource.service.name)`}, "step": {"300"}}), "exemplars", 5, 9000},
 
-			{"start page, hour", s.page(hour, startPage), "storefront", 11, 5500},
-			{"start page, day", s.page(day, startPage), "storefront", 16, 18000},
-			{"map, hour", s.page(hour, mapPage), "storefront", 16, 5200},
-			{"map, day", s.page(day, mapPage), "storefront", 17, 12500},
-			{"errors, hour", s.page(hour, errorsPage), "groups", 15, 9500},
-			{"errors, day", s.page(day, errorsPage), "storefront", 15, 12500},
-			{"service, hour", s.page(hour, servicePage), "storefront", 38, 11500},
-			{"service, day", s.page(day, servicePage), "storefront", 18, 19000},
+			{"start page, hour", s.page(hour, startPage), "storefront", 9, 4800},
+			{"start page, day", s.page(day, startPage), "storefront", 11, 4200},
+			{"map, hour", s.page(hour, mapPage), "storefront", 11, 4800},
+			{"map, day", s.page(day, mapPage), "storefront", 16, 5000},
+			{"errors, hour", s.page(hour, errorsPage), "groups", 17, 5500},
+			{"errors, day", s.page(day, errorsPage), "storefront", 17, 11500},
+			{"service, hour", s.page(hour, servicePage), "storefront", 13, 5000},
+			{"service, day", s.page(day, servicePage), "storefront", 14, 6200},
+			{"versions with release checks", s.page(day, []string{"versions?service=storefront"}), "verdict", 34, 6200},
 		} {
 			s.restart()
 			s.checkCost(q)
@@ -75,7 +77,7 @@ var (
 	startPage   = []string{"services?", "namespaces?recent=true", "deployments?"}
 	mapPage     = []string{"graph?", "namespaces?recent=true"}
 	errorsPage  = []string{"errors?stacks=true&echoes=true", "namespaces?recent=true"}
-	servicePage = []string{"services?service=storefront", "deployments?service=storefront", "versions?service=storefront", "graph?service=storefront"}
+	servicePage = []string{"services?service=storefront", "deployments?service=storefront", "versions?service=storefront&check=false", "graph?service=storefront"}
 )
 
 const absentTrace = "7f3c59a1d2e84b6f90a1b2c3d4e5f607"
@@ -137,6 +139,9 @@ type slowClew struct {
 // withSlowBucket stores the traffic of a shop for some hours, and lets the compactor index it.
 func withSlowBucket(t *testing.T, hours int, spansPerHour int64, test func(*slowClew)) {
 	t.Setenv("GOGC", "100") // the task that tunes the garbage collector cannot run on a virtual clock
+	// The blocks stand for large ones, which have summaries.
+	defer func(before uint64) { corrections.MinRows = before }(corrections.MinRows)
+	corrections.MinRows = uint64(spansPerHour) / 2
 	testwait.Bubble(t, func(t *testing.T) {
 		v := newVirtualClew(t)
 		s := &slowClew{virtualClew: v, far: &slowBucket{Store: v.bucket}, end: time.Now().Add(-3 * time.Hour)}
@@ -149,7 +154,7 @@ func withSlowBucket(t *testing.T, hours int, spansPerHour int64, test func(*slow
 		for hour := range hours {
 			s.storeHour(hour, spansPerHour)
 		}
-		time.Sleep(20 * time.Minute)
+		time.Sleep(140 * time.Minute) // until the summaries are due and stored
 		if state, err := v.manifests.Read(t.Context(), tenant.Single, 0); err != nil || len(state.Blocks) < hours {
 			t.Fatalf("%d hours are in %d blocks: %v", hours, len(state.Blocks), err)
 		}
