@@ -16,8 +16,8 @@ type ReadLimitError struct{ *traceql.RequestError }
 
 func (e *ReadLimitError) Unwrap() error { return e.RequestError }
 
-// BytesRead is how much the query has read of blocks so far.
-func (s *Snapshot) BytesRead() int64 { return s.usage.Bytes.Load() }
+// BytesRead is how much the query has read of blocks so far. A wrong guess of what it will need does not count.
+func (s *Snapshot) BytesRead() int64 { return s.usage.Bytes.Load() - s.usage.Unused.Load() }
 
 func (s *Snapshot) readLimit() (most setting.Bytes, key string) {
 	if own := s.Limits.Of(s.Tenant).Query.MaxReadBytes; own > 0 {

@@ -51,12 +51,15 @@ func (r *SharedReads) readRange(ctx context.Context, s Store, key string, off, l
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
-		switch whole := read.end - read.off; {
+		whole := read.end - read.off
+		switch {
 		case read.err != nil && read.abandoned:
 			continue
 		case read.err != nil || int64(len(read.data)) != whole: // the fault may lie outside this range
 			return s.ReadRange(ctx, key, off, length)
-		case length == whole:
+		}
+		block.CountCached(ctx, length, true)
+		if length == whole {
 			return read.data, nil
 		}
 		return bytes.Clone(read.data[off-read.off:][:length]), nil // the caller accounts only for these bytes

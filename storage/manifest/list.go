@@ -92,7 +92,9 @@ func (l *tenantManifest) read(ctx context.Context, at time.Time) (snapshot, erro
 	k := snapshot{at: time.Now()}
 	var err error
 	k.state, k.tag, err = l.fetch(ctx, old)
-	l.m.read(err)
+	if !errors.Is(err, context.Canceled) { // such as a prefetch that has outlasted its query
+		l.m.read(err)
+	}
 	if errors.Is(err, backend.ErrNotModified) {
 		k.state, k.tag, err = old.state, old.tag, nil
 	}

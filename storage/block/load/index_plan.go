@@ -120,8 +120,16 @@ func (b *Block) prefetchPlanned(ctx context.Context, h *index.Header, now []Span
 		b.prefetchIndex(ctx, b.plannedReads(h))
 		b.plan.sections = 0
 	}
-	if len(now) > 1 {
-		b.prefetchIndex(ctx, slices.Clone(now))
+	if len(now) < 2 {
+		return
+	}
+	// These are not kept, so no other index must evict them.
+	list := b.indexReads(slices.Clone(now))
+	for i, s := range list {
+		list[i].Wanted = int64(s.To - s.From)
+	}
+	if a := readaheadOf(ctx); a != nil && a.reserve(ctx, lengthOf(list), false) {
+		b.startPrefetch(ctx, a, object.Index, list)
 	}
 }
 

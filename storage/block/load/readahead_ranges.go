@@ -16,11 +16,13 @@ type prefetchedRange struct {
 	object   string
 	off, end uint64
 	query    *readahead
+	usage    *Usage
 	done     chan struct{} // closed when data and err are set
 	data     []byte
 	err      error
 	untaken  int64    // wanted bytes that were not consumed yet
 	took     []uint64 // offsets already consumed; some are read again before the cache has them
+	isUsed   atomic.Bool
 	released atomic.Int32
 }
 
@@ -111,8 +113,12 @@ func (a *prefetchedRange) within(s Span) bool {
 // release is called once when the read completes and once when the range is dropped. The second call
 // releases the budget.
 func (a *prefetchedRange) release() {
-	if a.released.Add(1) == 2 {
-		a.query.release(int64(a.end - a.off))
+	if a.released.Add(1) != 2 {
+		return
+	}
+	a.query.release(int64(a.end - a.off))
+	if !a.isUsed.Load() {
+		a.usage.unusedRead(len(a.data))
 	}
 }
 
@@ -122,6 +128,7 @@ func (b *Block) takePrefetched(ctx context.Context, object string, off, length u
 	if a == nil {
 		return nil, nil
 	}
+	a.isUsed.Store(true)
 	select {
 	case <-a.done:
 	case <-ctx.Done():
@@ -138,7 +145,7 @@ func (b *Block) takePrefetched(ctx context.Context, object string, off, length u
 // startPrefetch starts reading ranges in the background. The caller must have reserved budget for them.
 func (b *Block) startPrefetch(ctx context.Context, a *readahead, object string, ranges []Span) {
 	for _, s := range ranges {
-		r := &prefetchedRange{object: object, off: s.From, end: s.To, query: a, done: make(chan struct{}), untaken: s.Wanted}
+		r := &prefetchedRange{object: object, off: s.From, end: s.To, query: a, usage: usageOf(ctx), done: make(chan struct{}), untaken: s.Wanted}
 		if !b.prefetched.add(r) {
 			a.release(int64(s.To - s.From))
 			continue

@@ -87,6 +87,24 @@ func TestReadahead(t *testing.T) {
 	}
 }
 
+func TestUnusedPrefetchesAreCountedApart(t *testing.T) {
+	b := prefetchBlock(&answers{asked: make(chan struct{}, 2)})
+	var u Usage
+	ctx, end := WithReadahead(WithUsage(t.Context(), &u), 100)
+	defer end()
+	a := readaheadOf(ctx)
+	a.reserve(ctx, 70, false)
+	b.startPrefetch(ctx, a, "x", []Span{{10, 50, 40}, {100, 130, 30}})
+	if _, err := b.Read(ctx, "x", 10, 20); err != nil {
+		t.Fatal(err)
+	}
+	b.DropPrefetched()
+	a.wg.Wait()
+	if all, unused := u.Bytes.Load(), u.Unused.Load(); all != 70 || unused != 30 {
+		t.Errorf("%d of %d bytes are unused, want 30 of 70", unused, all)
+	}
+}
+
 // TestReadaheadEnds checks that ending the query does not block on prefetches.
 func TestReadaheadEnds(t *testing.T) {
 	ctx, end := WithReadahead(t.Context(), 100)

@@ -8,10 +8,11 @@ import (
 // Usage counts what a query reads. Its fields may be read while the query runs.
 type Usage struct {
 	Gets, Bytes atomic.Int64 // calls of Objects.ReadRange, and the bytes that they returned
+	Unused      atomic.Int64 // those of Bytes that were prefetched, and dropped without a use
 	RowGroups   atomic.Int64 // row groups that were evaluated, not pruned
 	Pages       atomic.Int64 // pages that were decompressed on their own, not as part of a whole column
-	// Cached and CachedBytes count the calls and bytes that the disk cache served instead of the remote
-	// store.
+	// Cached and CachedBytes count the calls and bytes that the disk cache or a shared read served instead
+	// of the remote store.
 	Cached, CachedBytes atomic.Int64
 	local               atomic.Int64 // calls for objects that are local files
 
@@ -66,6 +67,12 @@ func (u *Usage) Uncached() (gets, bytes int64) {
 func (u *Usage) Requests() int64 {
 	gets, _ := u.Uncached()
 	return max(0, gets-u.local.Load())
+}
+
+func (u *Usage) unusedRead(bytes int) {
+	for ; u != nil; u = u.outer {
+		u.Unused.Add(int64(bytes))
+	}
 }
 
 func (u *Usage) localRead() {
