@@ -36,11 +36,11 @@ func storeCorrections(ctx context.Context, blocks *blocklist.List, budget *memor
 	return offline.StoreCorrections(ctx, blocks, budget, id, notes)
 }
 
-// correctSmallBlocks makes the edge deltas of blocks of any size due. The test must not be parallel.
+// correctSmallBlocks makes the edge deltas and summaries of blocks of any size due. The test must not be parallel.
 func correctSmallBlocks(t testing.TB) {
-	before := corrections.MinRows
-	corrections.MinRows = 1
-	t.Cleanup(func() { corrections.MinRows = before })
+	all, large := corrections.MinRows, corrections.LargeRows
+	corrections.MinRows, corrections.LargeRows = 1, 1
+	t.Cleanup(func() { corrections.MinRows, corrections.LargeRows = all, large })
 }
 
 // deltasLab is a rulesLab whose compactor stores edge deltas, and records the blocks of each visit.

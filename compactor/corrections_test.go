@@ -74,7 +74,7 @@ func TestCorrections(t *testing.T) {
 	}
 
 	restart()
-	first, small := add(1e6), add(99_000)
+	first, small := add(1e6), add(corrections.MinRows-1)
 	step("young blocks", 2*time.Hour, 0, nil)
 	second := add(1e6)
 	step("one is of age", 90*time.Minute, 1, digests{first: 0})

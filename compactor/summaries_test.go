@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // summaryLab has two blocks that are due for summaries. The second has a failed call with markers in its texts.
@@ -127,7 +128,11 @@ func TestSummariesAreComputedOnce(t *testing.T) {
 			l.must(l.store.Delete(t.Context(), n.Key("a")))
 		}
 	}
-	if n := l.summarize(7 * time.Hour); n != all/2 {
+	if n := l.summarize(7 * time.Hour); n > 0 {
+		t.Errorf("an idle tenant was listed again, and %d summaries were rebuilt", n)
+	}
+	l.must(l.commit("a", manifest.Abort{Blocks: []manifest.Removed{{ID: ulid.Make()}}}))
+	if n := l.summarize(time.Minute); n != all/2 {
 		t.Errorf("%d of %d lost summaries were rebuilt", n, all/2)
 	}
 
@@ -144,6 +149,56 @@ func TestSummariesAreComputedOnce(t *testing.T) {
 		if len(l.blocks("a")) != 1 || n.Block != l.blocks("a")[0].ID {
 			t.Errorf("%v is left after the merge", n)
 		}
+	}
+}
+
+// 0.6.0 would never delete them. Samples are only for large blocks.
+func TestSmallBlocksGetSummariesAfterAnUpgrade(t *testing.T) {
+	l := newSummaryLab(t)
+	corrections.LargeRows = 100
+	l.c.env.Writes = func() versions.Set { return versions.Oldest }
+	if n := l.summarize(4 * time.Hour); n > 0 {
+		t.Errorf("%d summaries while the cluster can go back", n)
+	}
+	l.c.env.Writes = versions.Newest
+	l.summarize(time.Minute)
+	if !l.summariesHave(messageMarker) || l.summariesHave(statementMarker) || l.summariesHave(keyMarker) {
+		t.Errorf("the summaries are %q", slices.Collect(maps.Values(l.summaries())))
+	}
+}
+
+// Blocks of old spans get their summaries at once, unless a merge is going to replace them.
+func TestSummariesOfLateSpans(t *testing.T) {
+	l := newSummaryLab(t)
+	l.summarize(4 * time.Hour)
+	add := func(ago time.Duration) ulid.ULID {
+		batch := spans.New()
+		batch.Add(spans.Span{Trace: spans.TraceID(uint64(ago)), ID: spans.ID(1), Service: "cart", Start: l.now.Add(-ago)})
+		return l.addRequests("a", batch.OTLP())
+	}
+	add(10 * time.Hour)
+	pair := []ulid.ULID{add(20 * time.Hour), add(20*time.Hour + 1)}
+	if n := l.summarize(0); n > 0 {
+		t.Errorf("%d summaries of blocks that are small enough to be merged", n)
+	}
+	l.c.env.Config.BlockBytes = 1000 // each hour then fills a block
+	if l.summarize(0) == 0 {
+		t.Error("the block that stays has no summaries")
+	}
+	for n := range l.summaries() {
+		if slices.Contains(pair, n.Block) {
+			t.Errorf("%v is of a block that is about to be merged", n)
+		}
+	}
+}
+
+func TestSummariesOfBlocksThatExpireAtAStart(t *testing.T) {
+	l := newSummaryLab(t)
+	stored := l.summarize(4 * time.Hour)
+	l.start()
+	l.must(l.commit("a", manifest.Expire{Job: job.NewID(l.now), Blocks: job.IDsOf(l.blocks("a"))}))
+	if l.summarize(time.Minute); stored == 0 || len(l.summaries()) > 0 {
+		t.Errorf("%d of %d summaries outlive their blocks", len(l.summaries()), stored)
 	}
 }
 

@@ -45,7 +45,7 @@ func (n notes) Put(_ context.Context, name corrections.Name, counts []byte) erro
 	return nil
 }
 
-func (s *memoryBlocks) MayHaveCorrections(*manifest.Entry) bool { return s.notes != nil }
+func (s *memoryBlocks) MayHave(corrections.Kind, *manifest.Entry) bool { return s.notes != nil }
 
 func (s *memoryBlocks) Correction(_ context.Context, _ tenant.ID, n corrections.Name) ([]byte, bool) {
 	counts, ok := s.notes[n]

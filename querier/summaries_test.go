@@ -22,7 +22,6 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/redaction/redactiontest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
@@ -32,8 +31,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
-
-func (s *memoryBlocks) MayHaveSummaries(*manifest.Entry) bool { return s.notes != nil }
 
 // notesOf wants the summaries of some blocks.
 type notesOf struct {

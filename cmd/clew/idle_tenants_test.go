@@ -29,6 +29,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/backend/diskcache"
 	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
@@ -155,6 +156,9 @@ func (v *virtualClew) addIdleTenants(n int) {
 	for i := range n {
 		v.push(smallTenant(i), at)
 	}
+	for i := 0; i < n; i += 4 {
+		v.push(smallTenant(i), at)
+	}
 	v.check(v.ingester.Flush(v.t.Context()))
 	time.Sleep(time.Minute)
 	for i := range n {
@@ -221,10 +225,12 @@ func (v *virtualClew) takeRequests() map[string]int {
 	return taken
 }
 
-// blockObjects counts the objects of a tenant's blocks.
+// blockObjects counts the objects of a tenant's blocks, with their summaries and edge deltas.
 func (v *virtualClew) blockObjects(id tenant.ID) (n int) {
 	v.t.Helper()
-	v.check(v.bucket.Client(nil).List(v.t.Context(), string(id)+"/blocks/", func(backend.Object) error { n++; return nil }))
+	for _, prefix := range []string{string(id) + "/blocks/", corrections.Prefix(id)} {
+		v.check(v.bucket.Client(nil).List(v.t.Context(), prefix, func(backend.Object) error { n++; return nil }))
+	}
 	return n
 }
 
@@ -243,11 +249,15 @@ func (v *virtualClew) metric(name string) (sum int) {
 	return sum
 }
 
-// withIdleTenants runs a test on a process whose tenants all have a block, and no traffic.
+// withIdleTenants runs a test on a process whose tenants all have a block, and no traffic. Every fourth
+// block is large enough for summaries.
 func withIdleTenants(t *testing.T, tenants int, test func(*virtualClew)) {
 	t.Setenv("GOGC", "100") // the task that tunes the garbage collector cannot run on a virtual clock
+	defer func(before uint64) { corrections.MinRows = before }(corrections.MinRows)
+	corrections.MinRows = 4
 	testwait.Bubble(t, func(t *testing.T) {
 		v := newVirtualClew(t)
+		v.c.Compactor.CorrectionsInterval = 20 * time.Minute // so that it passes several times
 		v.start()
 		defer func() { v.stop() }()
 		v.addIdleTenants(tenants)
@@ -264,6 +274,9 @@ func TestIdleTenantsCostNothing(t *testing.T) {
 	for _, tenants := range []int{few, many} {
 		withIdleTenants(t, tenants, func(v *virtualClew) {
 			time.Sleep(70 * time.Minute) // remote write goes on for an hour after the last span
+			if stored, err := corrections.List(t.Context(), v.bucket.Client(nil), smallTenant(0)); err != nil || len(stored) == 0 {
+				t.Errorf("an idle tenant has no summaries: %v", err)
+			}
 			costs[tenants] = v.costUntilStop(65 * time.Minute)
 		})
 	}

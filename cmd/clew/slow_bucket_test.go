@@ -139,7 +139,7 @@ type slowClew struct {
 // withSlowBucket stores the traffic of a shop for some hours, and lets the compactor index it.
 func withSlowBucket(t *testing.T, hours int, spansPerHour int64, test func(*slowClew)) {
 	t.Setenv("GOGC", "100") // the task that tunes the garbage collector cannot run on a virtual clock
-	// The blocks stand for large ones, which have summaries.
+	// The blocks stand for those of a small tenant, which have some summaries.
 	defer func(before uint64) { corrections.MinRows = before }(corrections.MinRows)
 	corrections.MinRows = uint64(spansPerHour) / 2
 	testwait.Bubble(t, func(t *testing.T) {

@@ -31,7 +31,9 @@ func (l *Lab) Summarize(id tenant.ID) {
 
 type summarized struct{ *blocklist.List }
 
-func (summarized) MayHaveSummaries(*manifest.Entry) bool { return true }
+func (s summarized) MayHave(k corrections.Kind, e *manifest.Entry) bool {
+	return k.IsSummary() || s.List.MayHave(k, e)
+}
 
 // allSummaries implements corrections.Sink.
 type allSummaries struct {

@@ -19,8 +19,9 @@ import (
 
 // TestRealDataUsage compares the reports from a sample and from a summary with one that reads all spans.
 func TestRealDataUsage(t *testing.T) {
-	defer func(before uint64) { corrections.MinRows = before }(corrections.MinRows)
-	corrections.MinRows = 1
+	all, large := corrections.MinRows, corrections.LargeRows
+	corrections.MinRows, corrections.LargeRows = 1, 1
+	t.Cleanup(func() { corrections.MinRows, corrections.LargeRows = all, large })
 	for _, file := range realData(t) {
 		if !strings.Contains(file, "capture-3") && !strings.Contains(file, "capture-bulk") { // these are off the most
 			continue

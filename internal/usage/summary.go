@@ -55,7 +55,7 @@ func (s *Service) readSummaries(ctx context.Context, t tenant.ID, state *manifes
 	defer cancel()
 	now := time.Now()
 	due := slices.DeleteFunc(slices.Clone(order), func(i int) bool {
-		return !corrections.SummariesDue(blocks[i].Entry, now) || mayHoldDeleted(state, blocks[i].Entry)
+		return !SummaryKind.Due(blocks[i].Entry, now) || mayHoldDeleted(state, blocks[i].Entry)
 	})
 	room := int64(memory.Fit(cacheBytes)) * 3 / 4
 	asked := 0

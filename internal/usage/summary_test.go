@@ -24,9 +24,9 @@ import (
 
 // summarize stores and returns the summary of a block, however small that is.
 func (f *fixture) summarize(e *manifest.Entry) []byte {
-	before := corrections.MinRows
-	corrections.MinRows = 1
-	f.T.Cleanup(func() { corrections.MinRows = before })
+	all, large := corrections.MinRows, corrections.LargeRows
+	corrections.MinRows, corrections.LargeRows = 1, 1
+	f.T.Cleanup(func() { corrections.MinRows, corrections.LargeRows = all, large })
 	b := at.Must(block.Open(f.T.Context(), backend.BlockObjects(f.Store, at.Tenant, e.ID), e.Meta(at.Tenant), nil))
 	summary := at.Must(Summarize(derivedtest.Context(f.T), b, e))
 	f.putSummary(e, corrections.Compress(summary))

@@ -56,6 +56,7 @@ func Calls(ctx context.Context, s *view.Set, req callsample.Request) (*callsampl
 		return nil
 	}
 	j.BeforeRound = enough
+	j.SummaryKind = CallsSummary.Kind
 	j.Summary = func(ctx context.Context, v view.View) *Partial[callsFork] {
 		own := j.Empty.Fork()
 		summary, ok := v.Stored(ctx, CallsSummary)
@@ -86,7 +87,7 @@ func narrowToSummaries(s *view.Set, sources []int32, req *callsample.Request) []
 	scanned, summarized := int64(0), false
 	for n, i := range sources {
 		bounds := &s.Sources[i].Bounds
-		if s.View(i).MayHaveSummaries() {
+		if s.View(i).MayHave(CallsSummary.Kind) {
 			summarized = true
 			continue
 		}

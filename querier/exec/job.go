@@ -8,6 +8,7 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -21,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 )
 
 // Aggregator accumulates the result of a query. One goroutine at a time uses it.
@@ -57,6 +59,8 @@ type Job[A Aggregator[A]] struct {
 	// Summary, if not nil, returns what a view's summary contributes, with the view's weight. If it returns nil, the
 	// view is scanned.
 	Summary func(ctx context.Context, v view.View) *Partial[A]
+	// SummaryKind, if set, is the kind that Summary reads. It must be set for one that small blocks lack.
+	SummaryKind corrections.Kind
 	// Pushdown, if not nil, has several batches of a remote source evaluated with one request. If
 	// done is false it has added nothing, and Observe gets each batch.
 	Pushdown func(ctx context.Context, to A, batches []view.Batch) (done bool, err error)
@@ -268,7 +272,8 @@ func (j *Job[A]) round(ctx context.Context, sources []int32, ahead *snapshot.Loo
 }
 
 func (j *Job[A]) factsOf(v view.View) plan.Source {
-	return plan.Source{Rollups: v.Rollups(), Summary: j.Summary != nil && v.MayHaveSummaries(), Remote: v.Remote()}
+	summarized := j.Summary != nil && v.MayHave(cmp.Or(j.SummaryKind, corrections.Summaries))
+	return plan.Source{Rollups: v.Rollups(), Summary: summarized, Remote: v.Remote()}
 }
 
 // likelyNeeds returns what the job reads of a block that is not cached. Preparing the block may change that.

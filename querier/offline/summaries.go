@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// summaries are those that the compactor stores for each large block.
+// summaries are those that the compactor stores for blocks.
 var summaries = []view.Summary{exec.ErrorsSummary, rollup.ResourcesSummary, exec.CallsSummary, view.BlockSummary(usage.SummaryKind, usage.Summarize)}
 
 // StoreSummaries computes the summaries that notes wants of its blocks, within a memory budget. The compactor

@@ -13,8 +13,8 @@ import (
 // correctionStore is implemented by snapshot.Blocks that have the corrections which the compactor
 // has stored. See package corrections.
 type correctionStore interface {
-	// MayHaveCorrections reports whether it is worth asking for those of a block.
-	MayHaveCorrections(e *manifest.Entry) bool
+	// MayHave reports whether it is worth asking for an object of a kind that is named after a block.
+	MayHave(k corrections.Kind, e *manifest.Entry) bool
 	// Correction returns the counts of a correction. ok is false if there is no usable one.
 	Correction(ctx context.Context, id tenant.ID, n corrections.Name) (counts []byte, ok bool)
 }
@@ -31,7 +31,7 @@ func (s *Set) storable(p *snapshot.Part) *manifest.Entry {
 // MayHaveCorrections reports whether the store may have corrections of a part that this query can use.
 func (s *Set) MayHaveCorrections(p *snapshot.Part) bool {
 	store, ok := s.Blocks.(correctionStore)
-	return ok && s.storable(p) != nil && store.MayHaveCorrections(s.storable(p))
+	return ok && s.storable(p) != nil && store.MayHave(corrections.Split, s.storable(p)) // all kinds of edge deltas are due together
 }
 
 // usesStoredCorrections reports whether the rules of the plan allow them.

@@ -173,7 +173,7 @@ func (s *Set) StoredDays(ctx context.Context, sources []int32, q DayQuery) ([]*D
 		return nil, nil
 	}
 	list, err := s.DaysOf(ctx, sources, q.Subject, func(d *Day) bool {
-		return d.isCurrent() && store.MayHaveCorrections(s.Sources[d.Anchor].Entry) && q.Steps.Allow(d.Starts.From, d.Starts.To)
+		return d.isCurrent() && store.MayHave(corrections.DayEdges, s.Sources[d.Anchor].Entry) && q.Steps.Allow(d.Starts.From, d.Starts.To)
 	})
 	if err != nil {
 		return nil, err

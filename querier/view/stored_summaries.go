@@ -15,9 +15,9 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
-// Summary is a kind of partial aggregate that the compactor stores for each large block. It covers all rows of
-// the block's normal part, without the weight that thinning has given to the block. Which rows are duplicates
-// depends on the query, so a summary that counts must be able to leave out those for which View.Hides is true.
+// Summary is a kind of partial aggregate that the compactor stores for all but the smallest blocks. It covers
+// all rows of the block's normal part, without the weight that thinning has given to the block. Which rows are
+// duplicates depends on the query, so a summary that counts must be able to leave out those for which View.Hides is true.
 type Summary struct {
 	// Kind begins with "own-", and ends with the version of the format.
 	Kind corrections.Kind
@@ -49,13 +49,6 @@ func BlockSummary(kind corrections.Kind, compute func(context.Context, *block.Bl
 	return Summary{Kind: kind, whole: compute}
 }
 
-// summaryStore is implemented by snapshot.Blocks that have the summaries which the compactor has stored.
-type summaryStore interface {
-	correctionStore
-	// MayHaveSummaries reports whether it is worth asking for those of a block.
-	MayHaveSummaries(e *manifest.Entry) bool
-}
-
 func (v View) nameOf(of Summary) corrections.Name {
 	return corrections.SummaryName(v.source().Entry.ID, of.Kind, v.set.Derived, of.Rules)
 }
@@ -70,9 +63,12 @@ func (v View) isAsStored() bool {
 
 // MayHaveSummaries reports whether the store may have summaries that agree with the view, and the rules of the
 // plan allow them. Before Prepare, it is false for a block that a tombstone may affect.
-func (v View) MayHaveSummaries() bool {
-	store, ok := v.set.Blocks.(summaryStore)
-	return ok && v.isAsStored() && store.MayHaveSummaries(v.source().Entry) && plan.UsesSummaries(v.set.Rules)
+func (v View) MayHaveSummaries() bool { return v.MayHave(corrections.Summaries) }
+
+// MayHave is MayHaveSummaries for one kind. Small blocks have only some.
+func (v View) MayHave(k corrections.Kind) bool {
+	store, ok := v.set.Blocks.(correctionStore)
+	return ok && v.isAsStored() && store.MayHave(k, v.source().Entry) && plan.UsesSummaries(v.set.Rules)
 }
 
 // KeepSummarizedWhole keeps the blocks that may have summaries from being divided by row group. Call it before Divide.
@@ -88,7 +84,7 @@ var cachedBlockSummaries = cache.Kind[[]byte]{Name: "block_summaries", Size: fun
 
 // Stored returns a summary of the view, and charges it to ctx. ok is false if there is no usable one.
 func (v View) Stored(ctx context.Context, of Summary) (summary []byte, ok bool) {
-	if !v.MayHaveSummaries() {
+	if !v.MayHave(of.Kind) {
 		return nil, false
 	}
 	name := v.nameOf(of)

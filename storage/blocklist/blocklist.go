@@ -115,13 +115,8 @@ func (l *List) HourlyDuplicateIndex(ctx context.Context, id tenant.ID, h duplica
 	return l.duplicateIndexes.OfHour(ctx, id, h, list)
 }
 
-// MayHaveCorrections reports whether the compactor computes edge deltas for the block.
-func (l *List) MayHaveCorrections(e *manifest.Entry) bool { return corrections.Due(e, l.opts.Now()) }
-
-// MayHaveSummaries reports whether the compactor computes summaries for the block.
-func (l *List) MayHaveSummaries(e *manifest.Entry) bool {
-	return corrections.SummariesDue(e, l.opts.Now())
-}
+// MayHave reports whether the compactor computes edge deltas or summaries of a kind for the block.
+func (l *List) MayHave(k corrections.Kind, e *manifest.Entry) bool { return k.Due(e, l.opts.Now()) }
 
 // Correction returns the encoded edge deltas, or the summary, with the given name. ok is false if the object is
 // missing or unreadable.

@@ -34,12 +34,13 @@ type Keeper struct {
 	policy *policy.Keeper
 	traces *traces.Index
 
-	// The plans are nil until they have work. Most tenants never have a large block, and must cost no memory.
+	// The plans are nil until they have work. Most tenants never have a block with such objects, and must cost no memory.
 	blocks *blockPlan
 	whole  *tenantPlan
 	groups *groupPlan
 
-	pruned atomic.Bool // Prune has outdated what whole knows
+	sawSummaries bool        // the local kinds were listed since this compactor got the tenant
+	pruned       atomic.Bool // Prune has outdated what whole knows
 }
 
 // New returns the Keeper of a tenant.

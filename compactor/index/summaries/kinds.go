@@ -4,10 +4,8 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
-	"github.com/clewtrace/clew/storage/manifest"
 )
 
 // kind says how the keeper treats some objects. The querier's code names and builds them, many in one run, because
@@ -18,8 +16,6 @@ type kind struct {
 	// local objects depend only on their block and the tenant's rules. Options.Summarize builds them, and
 	// Options.Correct the others.
 	local bool
-	// due reports whether the object of a block is worth building.
-	due func(*manifest.Entry, time.Time) bool
 	// maxBegun, unless it is 0, limits the visits that begin the same object and do not finish it. It is for objects
 	// that may take longer than a visit, and would then keep every visit from ending.
 	maxBegun int
@@ -29,13 +25,13 @@ type kind struct {
 
 // kinds is searched in order. A new summary of a block needs no entry, only its value in package offline.
 var kinds = []kind{
-	{name: "own-*", local: true, due: corrections.SummariesDue, clean: goesWithItsBlock},
-	{name: "day-*", due: corrections.Due, maxBegun: 3, clean: isCurrentDay},
+	{name: "own-*", local: true, clean: goesWithItsBlock},
+	{name: "day-*", maxBegun: 3, clean: isCurrentDay},
 	// These count only spans of their own block.
-	{name: string(corrections.Duplicates), due: corrections.Due, clean: isCleanDelta(Redacted)},
-	{name: string(corrections.Split), due: corrections.Due, clean: isCleanSplit},
+	{name: string(corrections.Duplicates), clean: isCleanDelta(Redacted)},
+	{name: string(corrections.Split), clean: isCleanSplit},
 	// A span link may lead to a deleted trace from any block. The kinds of other releases get the same distrust.
-	{name: "*", due: corrections.Due, clean: isCleanDelta(Expired)},
+	{name: "*", clean: isCleanDelta(Expired)},
 }
 
 func kindOf(n corrections.Name) *kind {

@@ -92,7 +92,7 @@ func (b *builder) Kind() corrections.Kind { return "" }
 func (b *builder) Wants(e *manifest.Entry, n corrections.Name) bool {
 	b.current[n] = true
 	of := kindOf(n)
-	wanted := of.due(e, b.k.Now()) && !b.catalog.stored.has(n) && b.attempts.built[withoutDigest(n)] < b.k.buildsFor(e)
+	wanted := n.Kind.Due(e, b.k.Now()) && !b.catalog.stored.has(n) && b.attempts.built[withoutDigest(n)] < b.k.buildsFor(e)
 	if !wanted || of.maxBegun == 0 {
 		return wanted
 	}

@@ -106,7 +106,7 @@ func (s usageSink) Blocks() []ulid.ULID { return job.IDsOf(s.state.Blocks) }
 func (usageSink) Kind() corrections.Kind { return usage.SummaryKind }
 
 func (usageSink) Wants(e *manifest.Entry, n corrections.Name) bool {
-	return n.Kind == usage.SummaryKind && corrections.SummariesDue(e, time.Now())
+	return n.Kind == usage.SummaryKind && n.Kind.Due(e, time.Now())
 }
 
 func (s usageSink) Put(ctx context.Context, n corrections.Name, summary []byte) error {

@@ -204,11 +204,7 @@ func (m *missingDeltas) Blocks() []ulid.ULID { return m.blocks }
 func (m *missingDeltas) Kind() corrections.Kind { return "" }
 
 func (m *missingDeltas) Wants(e *manifest.Entry, n corrections.Name) bool {
-	due := corrections.Due
-	if n.Kind.IsSummary() {
-		due = corrections.SummariesDue
-	}
-	m.missing = m.missing || due(e, m.at) && !m.stored[n]
+	m.missing = m.missing || n.Kind.Due(e, m.at) && !m.stored[n]
 	return false
 }
 

@@ -16,7 +16,6 @@ import (
 	"hash/crc32"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/oklog/ulid/v2"
 
@@ -54,19 +53,6 @@ func Prefix(id tenant.ID) string { return string(id) + "/corrections/" }
 // Key returns the object key of a correction.
 func (n Name) Key(id tenant.ID) string {
 	return fmt.Sprintf("%s%s.%s.%016x", Prefix(id), n.Block, n.Kind, n.Digest)
-}
-
-// MinRows is the number of spans at which reading a block takes longer than fetching its corrections. Only tests
-// change it.
-var MinRows uint64 = 100_000
-
-// MinAge is the age by which a span's hour and the following hour have been compacted. Until then, each merge
-// changes the digests of the nearby blocks.
-const MinAge = 3 * time.Hour
-
-// Due reports whether a block's corrections are worth computing and fetching.
-func Due(e *manifest.Entry, now time.Time) bool {
-	return e.Normal.Rows >= MinRows && e.Normal.MinStart < uint64(max(now.Add(-MinAge).UnixNano(), 0))
 }
 
 // Sink receives corrections from the code that computes them. Its methods are not called concurrently.

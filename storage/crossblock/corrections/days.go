@@ -27,7 +27,7 @@ const DayLength = uint64(24 * time.Hour)
 // is the large block that begins last, so that a day is not due while it still gets spans.
 func CompareAnchors(a, b *manifest.Entry) int {
 	x, y := &a.Normal, &b.Normal
-	return cmp.Or(cmp.Compare(min(x.Rows, MinRows), min(y.Rows, MinRows)), cmp.Compare(x.MinStart, y.MinStart))
+	return cmp.Or(cmp.Compare(min(x.Rows, LargeRows), min(y.Rows, LargeRows)), cmp.Compare(x.MinStart, y.MinStart))
 }
 
 // MaxDayBytes is the maximum size of the summary of a day. A store can read an object of this size whole.

@@ -4,20 +4,21 @@ import (
 	"encoding/binary"
 	"hash/fnv"
 	"strings"
-	"time"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/manifest"
 )
 
 // A summary is a partial aggregate of one block's own rows. It is stored like a correction, so that a purge
 // erases it too. It depends on no other block, and is therefore computed only once.
 
+// Summaries begins the kinds of summaries. As a kind, it is due as soon as one of them is.
+const Summaries Kind = "own-"
+
 // IsSummary reports whether objects of the kind are summaries.
-func (k Kind) IsSummary() bool { return strings.HasPrefix(string(k), "own-") }
+func (k Kind) IsSummary() bool { return strings.HasPrefix(string(k), string(Summaries)) }
 
 // SummaryName returns the name of a block's summary. kindRules identifies what the contents depend on, besides the
 // block and the tenant's rules.
@@ -25,14 +26,6 @@ func SummaryName(block ulid.ULID, k Kind, tenantRules *derived.Rules, kindRules 
 	h := fnv.New64a()
 	h.Write([]byte(tenantRules.ID() + "\n" + tenantRules.Config().EnvironmentAttribute + "\n" + kindRules))
 	return Name{Block: block, Kind: k, Digest: h.Sum64()}
-}
-
-// unmergedAge is the age at which a block below manifest.HourLevel has evidently nothing to be merged with.
-const unmergedAge = 2 * time.Hour
-
-// SummariesDue reports whether a block's summaries are worth computing and fetching.
-func SummariesDue(e *manifest.Entry, now time.Time) bool {
-	return e.Normal.Rows >= MinRows && (e.Level >= manifest.HourLevel || now.Sub(time.Unix(0, e.Committed)) > unmergedAge)
 }
 
 // Compress returns the stored form of a summary. That is empty if there is none, or if it exceeds MaxBytes. The
