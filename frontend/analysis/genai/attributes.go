@@ -18,6 +18,8 @@ type attributes struct {
 	markers, identities, known []string
 	// unknown are about usage, and Clew does not know them.
 	unknown []string
+	// none is set if no span has a marker.
+	none bool
 }
 
 // attributesIn returns the attributes that spans may have in a time range.
@@ -63,6 +65,7 @@ func (r *Reader) attributesOf(ctx context.Context, within storage.TimeRange, fil
 		return some
 	}
 	a.markers, a.identities, a.known = present(markers), present(identities), present(scanned)
+	a.none = found.Complete() && !slices.ContainsFunc(markers, func(name string) bool { return slices.Contains(names, name) })
 	return a, nil
 }
 

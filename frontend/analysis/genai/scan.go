@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -113,6 +114,11 @@ func (r *Reader) Exists(ctx context.Context, start, end time.Time) (bool, error)
 }
 
 func (r *Reader) exists(ctx context.Context, within storage.TimeRange) (bool, error) {
+	if redact.FromContext(ctx) == nil { // for a restricted user, all spans would be scanned for the names
+		if a, err := r.attributesOf(ctx, searchable(within), nil); err != nil || a.none {
+			return false, err
+		}
+	}
 	found, err := r.reader().First(ctx, spans.Selection{Query: ModelSpans, Within: searchable(within), Page: 1, SpansOfTrace: 1})
 	return err == nil && len(found.Traces) > 0, err
 }
