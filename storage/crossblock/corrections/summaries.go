@@ -34,7 +34,8 @@ func Compress(summary []byte) []byte {
 	if len(summary) == 0 || len(summary) > MaxBytes {
 		return nil
 	}
-	z, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithWindowSize(1<<20)) // the options are valid
+	z, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBetterCompression), // the options are valid
+		zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithWindowSize(1<<20))
 	return z.EncodeAll(summary, binary.AppendUvarint(nil, uint64(len(summary))))
 }
 
