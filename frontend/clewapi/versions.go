@@ -117,11 +117,10 @@ func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The samples only order the versions, so neither their errors nor their reader's caveat concern the answer.
-	sampler := a.newReader(t, w)
-	_ = versions.FindAges(w.From, func(from, to rollups.Minute) ([]rollups.Series, error) {
+	// The samples only order the versions, so neither their errors nor their readers' caveats concern the answer.
+	_ = versions.FindAges(r.Context(), w.From, func(ctx context.Context, from, to rollups.Minute) ([]rollups.Series, error) {
 		sample := servicemap.Window{From: from, To: to, Step: 1}.Newest(most)
-		got, err := readTotals(r.Context(), sampler, t, sample, *requests[0], &answer{})
+		got, err := readTotals(ctx, reader.Fork(a.q), t, sample, *requests[0], &answer{})
 		return ofOneService(profile.Service, got), err
 	})
 	list, omitted := versions.List(profile, w, maxVersionEnvironments, maxVersions)

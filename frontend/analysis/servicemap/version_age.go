@@ -2,40 +2,74 @@ package servicemap
 
 import (
 	"cmp"
+	"context"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 const (
 	// sampleMinutes is the length of the samples that FindAges reads, and farthestSample their greatest distance.
 	sampleMinutes  = 10
 	farthestSample = 8 * 24 * hour
+	// nearSamples is the number of samples that are read in turn. They mostly lie in the same blocks, and often suffice.
+	nearSamples = 3
 )
 
 // FindAges finds out which versions ran before a minute, because a range that begins after a deployment does not show
-// which one is newer. Versions are read from spans, so it takes short samples at doubling distances. read returns
-// series like those of Add.
-func (all Versions) FindAges(before rollups.Minute, read func(from, to rollups.Minute) ([]rollups.Series, error)) error {
+// which one is newer. Versions may have to be read from spans, so it takes short samples at doubling distances. read
+// returns series like those of Add, and is called concurrently.
+func (all Versions) FindAges(ctx context.Context, before rollups.Minute, read func(ctx context.Context, from, to rollups.Minute) ([]rollups.Series, error)) error {
+	var ahead sync.WaitGroup
+	defer ahead.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var samples []*ageSample
 	for distance := rollups.Minute(sampleMinutes); distance <= min(farthestSample, before); distance *= 2 {
+		samples = append(samples, &ageSample{distance: distance, done: make(chan struct{})})
+	}
+	start := func(s *ageSample) {
+		ahead.Go(func() {
+			defer close(s.done)
+			s.series, s.err = read(ctx, before-s.distance, before-s.distance+sampleMinutes)
+		})
+	}
+	for n, s := range samples {
 		// A version with few calls may be missing from one sample, so it takes two to rule it out.
-		if !all.haveRivals(distance / 4 / sampleMinutes * sampleMinutes) {
+		if !all.haveRivals(s.distance / 4 / sampleMinutes * sampleMinutes) {
 			break
 		}
-		series, err := read(before-distance, before-distance+sampleMinutes)
-		if err != nil {
-			return err
+		switch {
+		case n < nearSamples || redact.FromContext(ctx) != nil: // for a restricted user, a needless sample is a scan
+			start(s)
+		case n == nearSamples:
+			for _, far := range samples[n:] {
+				start(far)
+			}
 		}
-		for i := range series {
-			if v := all[series[i].Environment][cmp.Or(series[i].AttributeValues()...)]; v != nil {
-				v.age = distance
+		if <-s.done; s.err != nil {
+			return s.err
+		}
+		for i := range s.series {
+			if v := all[s.series[i].Environment][cmp.Or(s.series[i].AttributeValues()...)]; v != nil {
+				v.age = s.distance
 			}
 		}
 	}
 	return nil
+}
+
+// ageSample is one sample of FindAges. series and err are set when done is closed.
+type ageSample struct {
+	distance rollups.Minute
+	done     chan struct{}
+	series   []rollups.Series
+	err      error
 }
 
 // haveRivals reports whether an environment has several versions with requests that have at least some age.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -89,6 +90,29 @@ func NewReader(source rollups.Source, rules Rules, from, to rollups.Minute) *Rea
 		owned: map[rollups.Node][]rollups.Node{}, meshNamed: map[string]rollups.Node{},
 		earlier: map[rollups.Node][]rollups.Series{},
 	}
+}
+
+// Fork returns a reader of a source with the same spans. It knows what r knows now, and from then on learns by itself. A
+// reader answers its requests in turn, so concurrent ones need forks.
+func (r *Reader) Fork(source rollups.Source) *Reader {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return &Reader{
+		source: source, rules: r.rules, from: r.from, to: r.to, names: r.names,
+		surveyed: maps.Clone(r.surveyed), totals: maps.Clone(r.totals), owners: maps.Clone(r.owners),
+		members: CloneLists(r.members), habits: maps.Clone(r.habits), hasServed: maps.Clone(r.hasServed),
+		owned: CloneLists(r.owned), meshNamed: maps.Clone(r.meshNamed), earlier: CloneLists(r.earlier),
+		guessedUntil: r.guessedUntil, outdatedUntil: r.outdatedUntil,
+	}
+}
+
+// CloneLists returns a copy of a map, whose lists can be appended to without changing those of m.
+func CloneLists[K comparable, V any](m map[K][]V) map[K][]V {
+	clone := make(map[K][]V, len(m))
+	for k, list := range m {
+		clone[k] = slices.Clip(list)
+	}
+	return clone
 }
 
 // Rollups implements rollups.Source, without exemplars. Request.Services may name a service or its sidecar.
