@@ -24,7 +24,7 @@ const (
 // doubtHidden withholds a pass if more requests of the version count as successful although their spans show a failure. They
 // cannot fail it, because the application may handle those failures.
 func (c *check) doubtHidden(ctx context.Context) error {
-	if hasFailure(c.out.Reasons) || c.profile.Doubt() != "" {
+	if c.profile.Doubt() != "" {
 		return nil
 	}
 	found, err := c.findHidden(ctx, c.now, spans.ByHash(1, screenedSpans))

@@ -54,9 +54,6 @@ func (c *check) concerns(f *findings.Finding) bool {
 
 // findIncidents returns those that concern the service, from an hour before the baseline.
 func (c *check) findIncidents(ctx context.Context) []*findings.Finding {
-	if c.Incidents == nil {
-		return nil
-	}
 	ctx, cancel := memory.WithHalfTheTime(ctx) // a version can fail without them
 	defer cancel()
 	start := max(c.from, hourBefore(c.before.whole.from))

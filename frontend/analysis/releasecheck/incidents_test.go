@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/internal/engine/errorcount"
+	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -417,5 +421,37 @@ func TestRolloutsAfterIncidents(t *testing.T) {
 		if got[want] < rollouts-1-rollouts/20 {
 			t.Errorf("%s: %v", name, got)
 		}
+	}
+}
+
+// errorWatcher tells when the errors of a version are first counted.
+type errorWatcher struct {
+	*querier.Querier
+	counted func()
+}
+
+func (w errorWatcher) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
+	w.counted()
+	return w.Querier.CountErrors(ctx, id, r)
+}
+
+func TestComparisonDoesNotWaitForIncidents(t *testing.T) {
+	s := newSite(t)
+	s.serve("1", 0, 10, 50, healthy)
+	s.serve("2", 10, 20, 50, throwing(2, "Timeout"))
+	counted := make(chan struct{})
+	q := errorWatcher{s.querier(), sync.OnceFunc(func() { close(counted) })}
+	got := s.ask(q, 20, func(r *Request) {
+		r.Incidents = func(context.Context, findings.Request) (*findings.Answer, error) {
+			select {
+			case <-counted:
+			case <-time.After(time.Minute):
+				t.Error("no errors were counted during the search for incidents")
+			}
+			return &findings.Answer{}, nil
+		}
+	})
+	if want := s.ask(q, 20, nil); got.Verdict != Fail || got.Version.Calls == 0 || !reflect.DeepEqual(got.Reasons, want.Reasons) {
+		t.Errorf("%d calls, and the reasons %+v, want %+v", got.Version.Calls, got.Reasons, want.Reasons)
 	}
 }

@@ -23,6 +23,7 @@
 //	exceptions.go  finds the errors that only the version has
 //	calls.go       compares the calls for each request
 //	queries.go     selects the spans that were counted
+//	branches.go    runs steps beside each other
 //
 // A version fails if it is worse beyond chance and by enough to matter. It passes if a stated, larger worsening is
 // ruled out. Otherwise the verdict is unknown. The check keeps no state, so any frontend can answer any poll.
@@ -54,6 +55,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/errorgroups"
@@ -254,17 +256,41 @@ func (c *check) compare(ctx context.Context) error {
 		c.now.setPeriods(c.now.whole, c.now.whole)
 		c.before.setPeriods(c.before.whole, c.before.whole)
 	}
-	incidents := c.findIncidents(ctx)
+	if c.Incidents == nil {
+		return c.compareOutside(ctx, nil, isCold)
+	}
+	// The search for incidents takes longest, and mostly finds none.
+	calm := c.start(ctx, func(c *check, ctx context.Context) error { return c.compareOutside(ctx, nil, isCold) })
+	defer calm.stop()
+	if incidents := c.findIncidents(ctx); len(incidents) > 0 {
+		calm.stop()
+		return c.compareOutside(ctx, incidents, isCold)
+	}
+	err := c.join(calm)
+	c.now, c.before, c.out.Tentative = calm.now, calm.before, calm.out.Tentative
+	return err
+}
+
+// compareOutside compares the calls outside some incidents. isCold says that a side has only those of its warm-up.
+func (c *check) compareOutside(ctx context.Context, incidents []*findings.Finding, isCold bool) error {
 	if !c.out.SameTime && len(incidents) > 0 {
 		c.leaveOutEarlier(incidents)
 		c.leaveOutLater(incidents)
 	}
-	lost, err := c.readUnreached(ctx)
-	if err == nil && c.out.SameTime {
-		err = c.leaveOutBeside(ctx, incidents, lost)
-	}
-	if err != nil {
+	var lost *unreached
+	callers := c.start(ctx, func(c *check, ctx context.Context) (err error) {
+		lost, err = c.readUnreached(ctx)
 		return err
+	})
+	defer callers.stop()
+	waitForLost := sync.OnceValue(func() error { return c.join(callers) })
+	if c.out.SameTime && len(incidents) > 0 {
+		if err := waitForLost(); err != nil {
+			return err
+		}
+		if err := c.leaveOutBeside(ctx, incidents, lost); err != nil {
+			return err
+		}
 	}
 	all, err := c.readCalls(ctx, c.now.measured, c.before.measured)
 	if err != nil {
@@ -293,6 +319,9 @@ func (c *check) compare(ctx context.Context) error {
 	if err := c.doubtSampling(ctx, all); err != nil {
 		return err
 	}
+	if err := waitForLost(); err != nil {
+		return err
+	}
 	if err := c.compareUnreached(ctx, all, lost); err != nil {
 		return err
 	}
@@ -313,6 +342,14 @@ func (c *check) compareWarm(ctx context.Context, all *calls) error {
 	if !hasFailure(reasons) {
 		reasons = slices.Concat(reasons, all.judgeSuccesses(), all.judgeLeftOut(), c.judgeUnseenRequests(all))
 	}
+	usual := all.withoutColdStarts()
+	repeats := c.start(ctx, func(c *check, ctx context.Context) error { return c.compareCalls(ctx, usual) })
+	defer repeats.stop()
+	var hidden *branch
+	if !hasFailure(reasons) {
+		hidden = c.start(ctx, (*check).doubtHidden)
+		defer hidden.stop()
+	}
 	if err := c.addWithExamples(ctx, reasons); err != nil {
 		return err
 	}
@@ -323,10 +360,13 @@ func (c *check) compareWarm(ctx context.Context, all *calls) error {
 	if err := c.compareExceptions(ctx, all.comparison); err != nil {
 		return err
 	}
-	if err := c.compareCalls(ctx, all.withoutColdStarts()); err != nil {
+	if err := c.join(repeats); err != nil || hasFailure(c.out.Reasons) {
 		return err
 	}
-	return c.doubtHidden(ctx)
+	if hidden == nil { // the examples have shown the failures to be too few
+		return c.doubtHidden(ctx)
+	}
+	return c.join(hidden)
 }
 
 // compareWarmUp says what the warm-up shows if a side has no other calls. It rules nothing out, and its failures may
