@@ -85,8 +85,8 @@ func TestStoredCorrectionsOracle(t *testing.T) {
 			if noted {
 				f.note()
 			}
-			outOfWindow := slices.ContainsFunc(f.blocks.list(), func(e *manifest.Entry) bool { return e.OutOfWindow.Traces > 0 })
-			noted = noted && len(f.inLive[0])+len(f.inLive[1])+len(f.deleted) == 0 && !outOfWindow
+			twoParts := slices.ContainsFunc(f.blocks.list(), func(e *manifest.Entry) bool { return e.Normal.Traces > 0 && e.OutOfWindow.Traces > 0 })
+			noted = noted && len(f.inLive[0])+len(f.inLive[1])+len(f.deleted) == 0 && !twoParts
 			all := f.traces(nil)
 			for range 3 {
 				ctx, req := t.Context(), rollupstest.RandomRequest(rng, minutesBegin)

@@ -125,12 +125,12 @@ func (s *Snapshot) AddAround(sources []int32, before, after time.Duration) (arou
 	return slices.Compact(around)
 }
 
-// AddByID adds the parts with normal traces of those of some blocks that a manifest lists, and returns them.
+// AddByID adds the first part with traces of those of some blocks that a manifest lists, and returns them.
 func (s *Snapshot) AddByID(blocks []ulid.ULID) (sources []int32) {
 	for _, id := range blocks {
 		for _, m := range s.Manifests {
-			if e := m.Block(id); e != nil && e.Normal.Traces > 0 {
-				sources = append(sources, s.Add(e, false))
+			if e := m.Block(id); e != nil && e.Traces() > 0 {
+				sources = append(sources, s.Add(e, e.Normal.Traces == 0))
 			}
 		}
 	}

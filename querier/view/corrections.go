@@ -22,10 +22,13 @@ type correctionStore interface {
 // storable returns the block of a part if this query's corrections of it are the same as everybody
 // else's, and otherwise nil. Deleted traces do not matter, because they are in PartDigest.
 func (s *Set) storable(p *snapshot.Part) *manifest.Entry {
-	if s.reader != nil || !s.Shard.All() || len(s.Manifests) > 1 || p.OutOfWindow {
+	if s.reader != nil || !s.Shard.All() || len(s.Manifests) > 1 {
 		return nil
 	}
-	return s.Sources[p.Source].Entry
+	if e := s.Sources[p.Source].Entry; e != nil && p.OutOfWindow == corrections.IsOutOfWindow(e) {
+		return e
+	}
+	return nil
 }
 
 // MayHaveCorrections reports whether the store may have corrections of a part that this query can use.

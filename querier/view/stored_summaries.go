@@ -16,7 +16,7 @@ import (
 )
 
 // Summary is a kind of partial aggregate that the compactor stores for all but the smallest blocks. It covers
-// all rows of the block's normal part, without the weight that thinning has given to the block. Which rows are
+// all rows of corrections.PartOf the block, without the weight that thinning has given to the block. Which rows are
 // duplicates depends on the query, so a summary that counts must be able to leave out those for which View.Hides is true.
 type Summary struct {
 	// Kind begins with "own-", and ends with the version of the format.
@@ -53,12 +53,13 @@ func (v View) nameOf(of Summary) corrections.Name {
 	return corrections.SummaryName(v.source().Entry.ID, of.Kind, v.set.Derived, of.Rules)
 }
 
-// isAsStored reports whether the view is the normal part of a block with nothing deleted, redacted or left to
-// other shards.
+// isAsStored reports whether the view is the part of a block that summaries cover, with nothing deleted,
+// redacted or left to other shards.
 func (v View) isAsStored() bool {
 	s, src := v.set, v.source()
 	seesAll := s.reader == nil && v.isUndivided() && len(s.Manifests) == 1
-	return seesAll && src.Entry != nil && !src.OutOfWindow && !s.tombstones.mayHold(v.Source) && len(s.redactions.Of(v.Source)) == 0
+	isCovered := src.Entry != nil && src.OutOfWindow == corrections.IsOutOfWindow(src.Entry)
+	return seesAll && isCovered && !s.tombstones.mayHold(v.Source) && len(s.redactions.Of(v.Source)) == 0
 }
 
 // MayHaveSummaries reports whether the store may have summaries that agree with the view, and the rules of the

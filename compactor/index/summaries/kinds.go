@@ -53,7 +53,7 @@ func isCurrentDay(ctx context.Context, c *check, o object) bool {
 // be in only one fragment, and a query misses the trace if retention has removed the fragment that it would match.
 func isCleanSplit(ctx context.Context, c *check, o object) bool {
 	harmless := Matched
-	if e := c.manifest.Block(o.Block); min(e.Committed, int64(e.Normal.MinStart)) <= c.intactAfter+int64(neighborsBefore) {
+	if e := c.manifest.Block(o.Block); min(e.Committed, int64(corrections.PartOf(e).MinStart)) <= c.intactAfter+int64(neighborsBefore) {
 		harmless = Deleted
 	}
 	return isCleanDelta(harmless)(ctx, c, o)

@@ -35,17 +35,19 @@ type blockPlan struct {
 type blockTask struct {
 	rulesID, rules string
 	own            pieces
-	minRows        uint64
+	mayGoBack      bool // to 0.6.0
+}
+
+// has reports whether a block is to get summaries from this compactor. 0.6.0 looks for those of a tenant only while it
+// has a large normal part, so others would outlive their blocks after a rollback.
+func (t *blockTask) has(e *manifest.Entry) bool {
+	isLarge := e.Normal.Rows >= corrections.LargeRows
+	return t.own.has(e.ID) && corrections.PartOf(e).Rows >= corrections.MinRows && (isLarge || !t.mayGoBack)
 }
 
 func (k *Keeper) blockTask() *blockTask {
 	rules := k.Rules(k.ID)
-	task := &blockTask{rulesID: rules.ID(), rules: rules.String(), own: *k.ownPieces(), minRows: corrections.MinRows}
-	// 0.6.0 never looks for the summaries of a tenant with only small blocks, so they would outlive these after a rollback.
-	if !k.Writes().MayMigrate() {
-		task.minRows = corrections.LargeRows
-	}
-	return task
+	return &blockTask{rulesID: rules.ID(), rules: rules.String(), own: *k.ownPieces(), mayGoBack: !k.Writes().MayMigrate()}
 }
 
 // UpdateBlocks keeps the local kinds of this compactor's blocks, newest first. Env.Working must be held.
@@ -121,13 +123,13 @@ func (k *Keeper) ownPieces() *pieces {
 func (k *Keeper) pending(s *manifest.State) (due []*manifest.Entry) {
 	now, task := k.Now(), &k.blocks.task
 	for _, h := range k.Inventory(s).Hours() {
-		if h.Spans < task.minRows || k.blocks.settled[h.Number] == h {
+		if h.Spans < corrections.MinRows || k.blocks.settled[h.Number] == h {
 			continue
 		}
 		k.blocks.settled[h.Number] = h
 		merging := sync.OnceValue(func() map[ulid.ULID]bool { return k.awaitingMerge(h) })
 		for _, e := range h.Blocks {
-			if e.Normal.Rows < task.minRows || !task.own.has(e.ID) || k.blocks.done[e.ID] {
+			if !task.has(e) || k.blocks.done[e.ID] {
 				continue
 			}
 			delete(k.blocks.settled, h.Number)
@@ -150,7 +152,8 @@ func (k *Keeper) awaitingMerge(h *inventory.Hour) map[ulid.ULID]bool {
 		Now:        time.Unix(0, (h.Number+1)*int64(time.Hour)).Add(plan.ArrivalGrace),
 		BlockBytes: uint64(k.Config.BlockBytes),
 		MedianStart: func(e *manifest.Entry) (time.Time, bool) {
-			return time.Unix(0, int64(e.Normal.MinStart/2+e.Normal.MaxStart/2)), true
+			p := corrections.PartOf(e)
+			return time.Unix(0, int64(p.MinStart/2+p.MaxStart/2)), true
 		},
 	}
 	inputs := map[ulid.ULID]bool{}

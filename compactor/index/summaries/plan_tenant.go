@@ -95,7 +95,7 @@ func (k *Keeper) dueBlocks(s *manifest.State) (due []ulid.ULID) {
 func (p *tenantPlan) worthVisiting(s *manifest.State, due []ulid.ULID, waited bool) bool {
 	var all, fresh uint64
 	for _, b := range due {
-		rows := s.Block(b).Normal.Rows
+		rows := corrections.PartOf(s.Block(b)).Rows
 		if _, known := slices.BinarySearchFunc(p.due, b, ulid.ULID.Compare); !known {
 			fresh += rows
 		}

@@ -24,16 +24,30 @@ const MinAge = 3 * time.Hour
 // MergeAge is the time after which a block has been merged with the others of its hour, if it ever is.
 const MergeAge = 70 * time.Minute
 
+// IsOutOfWindow reports whether the edge deltas and summaries of a block are those of its out-of-window part. That is so
+// if it has no other, as when old spans were imported.
+func IsOutOfWindow(e *manifest.Entry) bool { return e.Normal.Traces == 0 && e.OutOfWindow.Traces > 0 }
+
+// PartOf returns the part of a block that its edge deltas and summaries cover.
+func PartOf(e *manifest.Entry) *manifest.Part {
+	if IsOutOfWindow(e) {
+		return &e.OutOfWindow
+	}
+	return &e.Normal
+}
+
 // Due reports whether a block's edge deltas are worth computing and fetching.
 func Due(e *manifest.Entry, now time.Time) bool {
-	return e.Normal.Rows >= MinRows && e.Normal.MinStart < uint64(max(now.Add(-MinAge).UnixNano(), 0))
+	p := PartOf(e)
+	return p.Rows >= MinRows && p.MinStart < uint64(max(now.Add(-MinAge).UnixNano(), 0))
 }
 
 // SummariesDue reports whether some summaries of a block are. Spans that are loaded late do not wait for MergeAge,
 // because many of their blocks are never merged.
 func SummariesDue(e *manifest.Entry, now time.Time) bool {
-	newest := time.Unix(0, int64(min(uint64(e.Committed), e.Normal.MaxStart)))
-	return e.Normal.Rows >= MinRows && (e.Level >= manifest.HourLevel || now.Sub(newest) > MergeAge)
+	p := PartOf(e)
+	newest := time.Unix(0, int64(min(uint64(e.Committed), p.MaxStart)))
+	return p.Rows >= MinRows && (e.Level >= manifest.HourLevel || now.Sub(newest) > MergeAge)
 }
 
 // Due reports whether the object of the kind that is named after a block is worth computing and fetching.
