@@ -16,6 +16,7 @@ import (
 
 	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/dialect"
@@ -129,6 +130,32 @@ func callsBetweenBlocks(t *testing.T) *fleet {
 		f.inBlock[nil] = append(f.inBlock[nil], spans...)
 	}
 	return f
+}
+
+func TestCorrectionsOfImportedSpans(t *testing.T) {
+	f := newFleet(t, rand.New(rand.NewPCG(1, 0)))
+	for _, spans := range [][]byte{
+		slices.Concat(callOfTrace(t, 1, false, 0, time.Second), linkingSpan(t, "shop", 3, 0)),
+		slices.Concat(callOfTrace(t, 1, true, time.Minute, time.Second), linkingSpan(t, "mail", 4, 240, 3)),
+	} {
+		set := columns.New("imported", columns.DefaultOptions())
+		if _, err := set.Append(spans, uint64(minutesBegin.AddDate(0, 1, 0).UnixNano())); err != nil {
+			t.Fatal(err)
+		}
+		if e := f.blocks.writeGroups(t, f.rng, set, 100, 0); !corrections.IsOutOfWindow(e) {
+			t.Fatalf("the block has %d normal traces", e.Normal.Traces)
+		}
+		f.inBlock[nil] = append(f.inBlock[nil], spans)
+	}
+	f.note()
+	req := allMinutes(rollups.Edges)
+	got, err := newCaching(f.live, f.blocks, 1<<20).Rollups(t.Context(), tenant.Single, req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if how := f.differs(t.Context(), req, got, f.traces(nil)); how != "" || readsSpans(got.Plan) {
+		t.Errorf("%s, with the plan %v", how, got.Plan)
+	}
 }
 
 // releasedDialects is the ID of the dialects of 0.6.0.

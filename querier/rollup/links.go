@@ -51,8 +51,9 @@ func (q *query) corrects(p *snapshot.Part) bool {
 	return q.set.CorrectsLinksOf(p.Source)
 }
 
-// addLinks adds the calls that only links show.
-func (q *query) addLinks(ctx context.Context) error {
+// startLinks starts to add the calls that only links show, as far as they are cached or stored. The caller must call
+// wait, which returns the parts for addLinks.
+func (q *query) startLinks(ctx context.Context) (wait func() ([]*linking, error)) {
 	var list []*linking
 	var reach *partsByTime
 	for _, p := range q.parts {
@@ -71,12 +72,14 @@ func (q *query) addLinks(ctx context.Context) error {
 	}
 	of := func(l *linking) correction { return l.correction }
 	list, err := addCached(ctx, q, list, of)
-	if err == nil {
-		list, err = addStored(ctx, q, list, of)
-	}
 	if err != nil {
-		return err
+		return func() ([]*linking, error) { return nil, err }
 	}
+	return startStored(ctx, q, list, of)
+}
+
+// addLinks follows the links of some parts.
+func (q *query) addLinks(ctx context.Context, list []*linking) error {
 	return view.InRounds(ctx, q.set, "calls that links tell of", list, func(l *linking) int32 { return l.part.Source }, func(round []*linking) error {
 		return q.followLinks(ctx, round)
 	})

@@ -158,13 +158,18 @@ func (q *query) correct(ctx context.Context) error {
 		if q.share = share; share != nil {
 			s.AddAround(share.Sources, rollups.LinkBefore, rollups.ClaimAfter) // as rollups.LinkReach
 		}
-		if q.parts, err = s.AllParts(ctx); err == nil {
-			err = q.addSplitEdges(ctx)
-		}
-		if err != nil {
+		if q.parts, err = s.AllParts(ctx); err != nil {
 			return err
 		}
-		return q.addLinks(ctx)
+		failures := s.Failures()
+		waitForLinks := q.startLinks(ctx) // so that both kinds are read in one round trip
+		splitErr := q.addSplitEdges(ctx)
+		links, err := waitForLinks()
+		// After a failure the digests of the links are out of date, and the caller starts again.
+		if err := cmp.Or(splitErr, err); err != nil || failures != s.Failures() {
+			return err
+		}
+		return q.addLinks(ctx, links)
 	})
 }
 

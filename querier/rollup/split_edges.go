@@ -48,7 +48,7 @@ func (q *query) addSplitEdges(ctx context.Context) error {
 		unknown, err = addCached(ctx, q, unknown, of)
 	}
 	if err == nil {
-		unknown, err = addStored(ctx, q, unknown, of)
+		unknown, err = startStored(ctx, q, unknown, of)()
 	}
 	if err != nil {
 		return err

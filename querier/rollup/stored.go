@@ -73,33 +73,56 @@ func (q *query) mayBeStored(p *snapshot.Part) bool {
 	return q.plan.StoredCorrections && q.set.MayHaveCorrections(p)
 }
 
-// addStored adds the corrections of some items that the store has, and returns the other items.
-// For Precompute it returns the items whose corrections the compactor wants.
-func addStored[T any](ctx context.Context, q *query, list []T, of func(T) correction) (left []T, err error) {
+// startStored starts to add the corrections of some items that the store has. The caller must call wait, which returns
+// the other items. For Precompute it returns the items whose corrections the compactor wants.
+func startStored[T any](ctx context.Context, q *query, list []T, of func(T) correction) (wait func() ([]T, error)) {
 	if q.notes != nil {
-		return slices.DeleteFunc(list, func(item T) bool { return !q.set.Wants(q.notes, of(item).part, of(item).name()) }), nil
+		list = slices.DeleteFunc(list, func(item T) bool { return !q.set.Wants(q.notes, of(item).part, of(item).name()) })
+		return func() ([]T, error) { return list, nil }
 	}
-	var asked []T
+	var asked []storedItem[T]
+	var left []T
 	for _, item := range list {
 		// The compactor sees no live spans, so it cannot have stored links that may lead to them.
 		if c := of(item); q.mayBeStored(c.part) && (c.kind != corrections.Links || !q.reachesLive(c.part)) {
-			asked = append(asked, item)
+			asked = append(asked, storedItem[T]{item, c, q.set.ViewOf(c.part).Name()})
 		} else {
 			left = append(left, item)
 		}
 	}
+	var reading sync.WaitGroup
+	var missing []T
+	var err error
+	if atOnce := q.set.Concurrency; len(asked) > 0 {
+		reading.Go(func() { missing, err = addStored(ctx, q, asked, atOnce) })
+	}
+	return func() ([]T, error) {
+		reading.Wait()
+		return slices.Concat(left, missing), err
+	}
+}
+
+// storedItem has all that is needed to read the correction of an item, because the query's sources change meanwhile.
+type storedItem[T any] struct {
+	item T
+	correction
+	source string
+}
+
+// addStored adds the corrections that the store has, and returns the items of the others.
+func addStored[T any](ctx context.Context, q *query, asked []storedItem[T], atOnce int) (left []T, err error) {
 	reading, cancel := memory.WithHalfTheTime(ctx)
 	defer cancel()
-	for round := range slices.Chunk(asked, q.set.Concurrency) {
+	for round := range slices.Chunk(asked, atOnce) {
 		found := make([]*partial, len(round))
 		var wg sync.WaitGroup
-		for k, item := range round {
-			wg.Go(func() { found[k] = q.readStored(reading, of(item)) })
+		for k, one := range round {
+			wg.Go(func() { found[k] = q.readStored(reading, one.correction, one.source) })
 		}
 		wg.Wait()
 		for k, p := range found {
 			if p == nil {
-				left = append(left, round[k])
+				left = append(left, round[k].item)
 			} else if err := q.add(ctx, *p); err != nil {
 				return nil, err
 			}
@@ -109,10 +132,10 @@ func addStored[T any](ctx context.Context, q *query, list []T, of func(T) correc
 }
 
 // readStored returns a correction from the store, or nil if it must be computed.
-func (q *query) readStored(ctx context.Context, c correction) (p *partial) {
+func (q *query) readStored(ctx context.Context, c correction, source string) (p *partial) {
 	ctx, done := memory.Step(ctx)
 	defer done()
-	_ = q.set.Step(ctx, "read corrections", q.set.ViewOf(c.part).Name(), func(ctx context.Context, _ *traceql.PlanStep) error {
+	_ = q.set.Step(ctx, "read corrections", source, func(ctx context.Context, _ *traceql.PlanStep) error {
 		counts, ok := q.set.Correction(ctx, c.name())
 		if series := rollups.Packed(counts); ok && series.Valid() && memory.Of(ctx).Charge(int64(len(series))) == nil {
 			p = new(q.fromFine(c.inputs(), series, true))
