@@ -3,6 +3,8 @@ package formats
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -37,40 +39,46 @@ func inChunks(read Translator) Translator {
 // chunks splits a JSON list into shorter lists and passes them to each. A list is valid only until each
 // returns.
 func chunks(list []byte, each func([]byte) error) error {
-	d := json.NewDecoder(bytes.NewReader(list))
-	next := func() (json.Token, error) {
-		t, err := d.Token()
-		if err != nil && !errors.Is(err, io.EOF) {
-			err = fmt.Errorf("read a list in JSON: %w", err)
-		}
-		return t, err
-	}
-	if t, err := next(); err != nil {
-		return err
-	} else if t != json.Delim('[') {
-		return errors.New("read a list in JSON: the body is not a list")
-	}
-	chunk := []byte("[")
-	for d.More() {
-		var element json.RawMessage
-		if err := d.Decode(&element); err != nil {
-			return fmt.Errorf("read a list in JSON: at byte %d: %w", d.InputOffset(), err)
+	chunk := append(make([]byte, 0, chunkBytes+chunkBytes/8), '[')
+	err := eachElement(list, func(d *jsontext.Decoder) error {
+		element, err := d.ReadValue()
+		if err != nil {
+			return fmt.Errorf("read a list in JSON: %w", err)
 		}
 		if len(chunk) > 1 {
 			chunk = append(chunk, ',')
 		}
 		if chunk = append(chunk, element...); len(chunk) >= chunkBytes {
-			if err := each(append(chunk, ']')); err != nil {
-				return err
-			}
+			err = each(append(chunk, ']'))
 			chunk = chunk[:1]
 		}
-	}
-	if _, err := next(); err != nil { // the end of the list
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	if _, err := next(); !errors.Is(err, io.EOF) {
+	return each(append(chunk, ']'))
+}
+
+// listOptions are the rules of encoding/json, such as names in any case, without its pass that only validates.
+var listOptions = jsonv2.JoinOptions(json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false), jsonv2.RejectUnknownMembers(true))
+
+// eachElement calls read for each element of a JSON list. read must consume the element, or return an error.
+func eachElement(list []byte, read func(*jsontext.Decoder) error) error {
+	d := jsontext.NewDecoder(bytes.NewBuffer(list), listOptions) // it reads a Buffer in place
+	if t, err := d.ReadToken(); err != nil || t.Kind() != '[' {
+		return errors.New("read a list in JSON: the body is not a list")
+	}
+	for d.PeekKind() != ']' {
+		if err := read(d); err != nil {
+			return err
+		}
+	}
+	if _, err := d.ReadToken(); err != nil {
+		return fmt.Errorf("read a list in JSON: %w", err)
+	}
+	if _, err := d.ReadToken(); !errors.Is(err, io.EOF) {
 		return errors.New("read a list in JSON: something comes after it")
 	}
-	return each(append(chunk, ']'))
+	return nil
 }

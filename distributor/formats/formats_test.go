@@ -12,6 +12,7 @@ import (
 
 	"github.com/open-telemetry/opentelemetry-collector-contrib/pkg/translator/zipkin/zipkinv2"
 	"github.com/openzipkin/zipkin-go/proto/zipkin_proto3"
+	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 	"google.golang.org/protobuf/proto"
 
@@ -217,6 +218,27 @@ func TestCollectorsZipkin(t *testing.T) {
 		}
 		if s.Links().Len() != 1 || s.Links().At(0).SpanID() != [8]byte{9} || s.Events().Len() != 1 || s.Events().At(0).Name() != "retry" || s.Events().At(0).Attributes().AsRaw()["after"] != "1s | 2s" {
 			t.Errorf("%s: %d links, %d events", s.Name(), s.Links().Len(), s.Events().Len())
+		}
+	}
+}
+
+// TestZipkinTagsHaveOneOrder guards the size of blocks, which store each order of keys and each resource once.
+func TestZipkinTagsHaveOneOrder(t *testing.T) {
+	req := zipkinWith(`"timestamp":1700000000000000,"localEndpoint":{"serviceName":"a"},
+		"annotations":[{"timestamp":1700000000000000,"value":"e|{\"z\":1,\"y\":2,\"x\":3}|0"}],
+		"tags":{"d":"4","os.type":"linux","c":"3","b":"2","host.name":"h","a":"1"}`)
+	for range 20 { // the order of a map is random
+		td := must((&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(must(ZipkinJSON(req, new(lenient.Report)))))
+		rs := td.ResourceSpans().At(0)
+		s := rs.ScopeSpans().At(0).Spans().At(0)
+		var got []string
+		for _, m := range []pcommon.Map{rs.Resource().Attributes(), s.Attributes(), s.Events().At(0).Attributes()} {
+			for k, v := range m.All() {
+				got = append(got, k+"="+v.AsString())
+			}
+		}
+		if got, want := strings.Join(got, " "), "host.name=h os.type=linux service.name=a a=1 b=2 c=3 d=4 x=3 y=2 z=1"; got != want {
+			t.Fatalf("got %s, want %s", got, want)
 		}
 	}
 }

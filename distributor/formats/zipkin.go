@@ -102,7 +102,43 @@ func fromZipkin(spans []*zipkin.SpanModel, report *lenient.Report) (ptrace.Trace
 		rs.Resource().Attributes().RemoveIf(func(_ string, v pcommon.Value) bool { return v.Str() == noService })
 	}
 	dateSpans(out)
+	sortTags(out)
 	return out, nil
+}
+
+// sortTags orders attributes by their keys. The translator takes them from maps, so equal resources would differ, and
+// nearly every span would have a layout of its own, which takes time and space in a block.
+func sortTags(td ptrace.Traces) {
+	type attribute struct {
+		key   string
+		value pcommon.Value
+	}
+	var list []attribute
+	sortMap := func(m pcommon.Map) {
+		if m.Len() < 2 {
+			return
+		}
+		list = list[:0]
+		unsorted := pcommon.NewMap()
+		m.MoveTo(unsorted)
+		for k, v := range unsorted.All() {
+			list = append(list, attribute{k, v})
+		}
+		slices.SortFunc(list, func(a, b attribute) int { return strings.Compare(a.key, b.key) })
+		m.EnsureCapacity(len(list))
+		for _, a := range list {
+			a.value.MoveTo(m.PutEmpty(a.key))
+		}
+	}
+	for _, rs := range td.ResourceSpans().All() {
+		sortMap(rs.Resource().Attributes())
+	}
+	eachSpan(td, func(s ptrace.Span) {
+		sortMap(s.Attributes())
+		for _, e := range s.Events().All() {
+			sortMap(e.Attributes())
+		}
+	})
 }
 
 // isUnset reports whether a time was missing: in JSON it is then zero, in protobuf 1970.
@@ -149,41 +185,46 @@ func wouldBeCut(s *zipkin.SpanModel) bool {
 func bySource(spans []*zipkin.SpanModel) [][]*zipkin.SpanModel {
 	var out [][]*zipkin.SpanModel
 	groups := map[string]int{}
+	var from []byte
 	for _, s := range spans {
-		from := sourceOf(s.Tags)
-		i, ok := groups[from]
+		from = appendSource(from[:0], s.Tags)
+		i, ok := groups[string(from)]
 		if !ok {
 			i = len(out)
-			groups[from], out = i, append(out, nil)
+			groups[string(from)], out = i, append(out, nil)
 		}
 		out[i] = append(out[i], s)
 	}
 	return out
 }
 
-// sources are the prefixes of tags that may belong to a resource or a scope.
-var sources = []string{"aws.", "cloud.", "container.", "deployment.", "device.", "faas.", "host.", "k8s.", "opencensus.", "os.",
-	"otel.library.", "otel.scope.", "otlp.service.", "process.", "service.", "telemetry.", "webengine."}
+// isOfSource reports whether a tag may belong to a resource or a scope.
+func isOfSource(tag string) bool {
+	first, rest, dotted := strings.Cut(tag, ".")
+	switch first {
+	case "aws", "cloud", "container", "deployment", "device", "faas", "host", "k8s", "opencensus", "os", "process", "service",
+		"telemetry", "webengine":
+		return dotted
+	case "otel":
+		return strings.HasPrefix(rest, "library.") || strings.HasPrefix(rest, "scope.")
+	}
+	return first == "otlp" && strings.HasPrefix(rest, "service.")
+}
 
-func sourceOf(tags map[string]string) string {
-	var keys []string
+// appendSource appends a text that is equal for spans with equal tags of resources and scopes.
+func appendSource(b []byte, tags map[string]string) []byte {
+	keys := make([]string, 0, 32)
 	for k := range tags {
-		if slices.ContainsFunc(sources, func(prefix string) bool { return strings.HasPrefix(k, prefix) }) {
+		if isOfSource(k) {
 			keys = append(keys, k)
 		}
 	}
-	if keys == nil {
-		return ""
-	}
 	slices.Sort(keys)
-	var b strings.Builder
 	for _, k := range keys {
-		b.WriteString(k)
-		b.WriteByte(0)
-		b.WriteString(tags[k])
-		b.WriteByte(0)
+		b = append(append(b, k...), 0)
+		b = append(append(b, tags[k]...), 0)
 	}
-	return b.String()
+	return b
 }
 
 // withEscapedTags translates a span that the translator may reject. The translator parses annotations with

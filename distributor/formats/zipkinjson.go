@@ -3,6 +3,8 @@ package formats
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -22,14 +24,22 @@ import (
 // decodeZipkin decodes JSON spans as API v1 if they have v1 fields, and as v2 otherwise, regardless of the
 // request path.
 func decodeZipkin(list []byte, report *lenient.Report) (ptrace.Traces, error) {
-	if isV1(list) {
-		return decodeV1(list, report)
-	}
-	spans, err := decodeV2(list, report)
+	spans, err := decodeV2(list)
 	if err != nil {
-		return ptrace.Traces{}, err
+		if isV1(list) {
+			return decodeV1(list, report)
+		}
+		if spans, err = decodeOddV2(list, report); err != nil {
+			return ptrace.Traces{}, err
+		}
 	}
-	return fromZipkin(spans, report)
+	models := make([]*zipkin.SpanModel, len(spans))
+	for i, s := range spans {
+		if models[i], err = s.model(report); err != nil {
+			return ptrace.Traces{}, err
+		}
+	}
+	return fromZipkin(models, report)
 }
 
 // isV1 reports whether any span has a field that only API v1 has. Other lists, including empty ones, are
@@ -79,37 +89,32 @@ var (
 	annotationFields = lenient.NewFields("an annotation", "timestamp", "value", "endpoint")
 )
 
-// decodeV2 reads spans of API v2. Like Zipkin's own server it accepts null, quoted numbers, tags
-// that are numbers, and invalid addresses.
-func decodeV2(list []byte, report *lenient.Report) ([]*zipkin.SpanModel, error) {
-	var spans []*spanV2
-	if err := decodeList(list, &spans); err != nil {
-		if list, err = normalizeList(list, report, func(s map[string]any) map[string]any { return normalizeV2(s, report) }); err != nil {
-			return nil, err
+// decodeV2 reads spans that have only the fields and types of API v2, in one pass.
+func decodeV2(list []byte) (spans []*spanV2, err error) {
+	tags := 0 // of the last span; a map that grows costs more than its decoding
+	err = eachElement(list, func(d *jsontext.Decoder) error {
+		s := &spanV2{Tags: make(map[string]string, tags)}
+		err := jsonv2.UnmarshalDecode(d, &s)
+		if s != nil {
+			spans, tags = append(spans, s), len(s.Tags)
 		}
-		spans = nil
-		if err := json.Unmarshal(list, &spans); err != nil {
-			return nil, err
-		}
-	}
-	var out []*zipkin.SpanModel
-	for _, s := range spans {
-		if s == nil {
-			continue
-		}
-		model, err := s.model(report)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, model)
-	}
-	return out, nil
+		return err
+	})
+	return spans, err
 }
 
-// decodeList is json.Unmarshal that refuses unknown fields and keeps numbers as they are written.
+// decodeOddV2 is decodeV2 for what Zipkin's own server also accepts: unknown fields, quoted numbers, tags that are
+// numbers, and invalid addresses.
+func decodeOddV2(list []byte, report *lenient.Report) (spans []*spanV2, err error) {
+	if list, err = normalizeList(list, report, func(s map[string]any) map[string]any { return normalizeV2(s, report) }); err == nil {
+		err = json.Unmarshal(list, &spans)
+	}
+	return spans, err
+}
+
+// decodeList is json.Unmarshal that keeps numbers as they are written.
 func decodeList(list []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(list))
-	d.DisallowUnknownFields()
 	d.UseNumber()
 	if err := d.Decode(into); err != nil {
 		return err
