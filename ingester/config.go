@@ -51,11 +51,11 @@ type LogConfig struct {
 }
 
 // DefaultConfig allows 1 GiB of live spans and 8 GiB of WAL, and cuts blocks at 200 MiB of columns or
-// after 5 minutes.
+// after 5 minutes, and small blocks with replicas after 15.
 func DefaultConfig() Config {
 	return Config{
 		MaxLiveBytes: 1 << 30, MaxPortionBytes: 64 << 20,
-		Block:      live.BlockConfig{MaxBytes: 200 << 20, MaxAge: 5 * time.Minute, MaxIdle: 5 * time.Minute},
+		Block:      live.BlockConfig{MaxBytes: 200 << 20, MaxAge: 5 * time.Minute, MaxIdle: 5 * time.Minute, MaxSmallAge: 15 * time.Minute},
 		Log:        LogConfig{SegmentBytes: 64 << 20, MaxBytes: 8 << 30, MinFreeBytes: 256 << 20},
 		BuildAfter: time.Minute,
 	}

@@ -117,3 +117,30 @@ func TestBurst(t *testing.T) {
 		}
 	})
 }
+
+// TestTrickleWithReplicas checks that a small tenant gets a block every 15 minutes, and that a builder can take the spans
+// that wait for one with it.
+func TestTrickleWithReplicas(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		for k := range uint64(4) {
+			c.push(k, 0, 1, 2)
+			time.Sleep(3*time.Minute + 30*time.Second)
+		}
+		c.wantComplete("after 14 minutes")
+		if n := c.rows(); n != 0 {
+			c.Errorf("%d spans are in blocks after 14 minutes, want none", n)
+		}
+		time.Sleep(90 * time.Second)
+		if n := c.rows(); n != 40 {
+			c.Errorf("%d spans are in blocks after 15 minutes, want 40", n)
+		}
+		c.push(4, 0, 1, 2)
+		time.Sleep(6 * time.Minute)
+		c.kill(0)
+		time.Sleep(2 * time.Minute)
+		c.wantComplete("without the builder")
+		if n := c.rows(); n != 50 {
+			c.Errorf("%d spans are in blocks two minutes after their builder has died, want 50", n)
+		}
+	})
+}

@@ -22,7 +22,8 @@
 //	         block on the local disk ─► upload ─► manifest ─► flush journal; WAL entries are dropped
 //
 // A tenant's head is cut into a block at ingester.block.max_bytes, after ingester.block.max_age, or after
-// ingester.block.max_idle without new spans. A full memory budget, POST /flush and a deletion cut a head earlier.
+// ingester.block.max_idle without new spans. A small head with replicas waits for ingester.block.max_small_age. A full
+// memory budget, POST /flush and a deletion cut a head earlier.
 //
 // # Invariants
 //

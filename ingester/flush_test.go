@@ -252,7 +252,7 @@ func TestRemovedInCluster(t *testing.T) {
 		"right after the flush":  {func(c *cluster) { flush(c, 0, 1, 2) }, [][]int{{0, 1, 2}}},
 		"one by one":             {func(c *cluster) { flush(c, 0, 1, 2) }, [][]int{{0}, {1}, {2}}},
 		"a builder never starts": {func(c *cluster) { flush(c, 0, 1, 2) }, [][]int{{0, 1}}},
-		"flushed by age":         {func(c *cluster) { time.Sleep(5*time.Minute + 8*time.Second) }, [][]int{{2}, {1}, {0}}},
+		"flushed by age":         {func(c *cluster) { time.Sleep(c.cfg.Block.MaxSmallAge + 8*time.Second) }, [][]int{{2}, {1}, {0}}},
 		"an ingester was down": {func(c *cluster) {
 			c.kill(2)
 			time.Sleep(2 * time.Minute) // the others take its spans over

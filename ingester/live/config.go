@@ -16,6 +16,10 @@ type BlockConfig struct {
 	// MaxIdle is the maximum time from a block's last span until the block is cut. If it equals MaxAge, a
 	// low-volume tenant gets few blocks.
 	MaxIdle time.Duration `yaml:"max_idle" min:"1s"`
+	// MaxSmallAge is how long a block may wait beyond MaxAge and MaxIdle, counted from its first span, while it takes
+	// less than 1 MiB of memory and other ingesters have replicas of all its spans. This saves writes to the bucket.
+	// The default is lowered to 0 if MaxAge or MaxIdle is set.
+	MaxSmallAge time.Duration `yaml:"max_small_age" min:"0s"`
 }
 
 const (
@@ -27,6 +31,8 @@ const (
 	// Options.MaxBytes/smallPart. From three quarters on it applies to every head. Cutting smaller ones early frees
 	// little, and would give thousands of tenants a block for each push.
 	smallPart = 1024
+	// smallHead is the size below which BlockConfig.MaxSmallAge applies.
+	smallHead = 1 << 20
 )
 
 // maxIdle returns how long a head of the given size may stay idle when all heads together use live bytes.
@@ -35,4 +41,10 @@ func (o *Options) maxIdle(size, live int64) time.Duration {
 		return min(o.Block.MaxIdle, largeIdle)
 	}
 	return o.Block.MaxIdle
+}
+
+// mayWait reports whether a head is not worth the writes of a block yet, when all heads together use live bytes. A head
+// whose spans a lost disk would take with it never waits.
+func (o *Options) mayWait(h *Head, age time.Duration, live int64) bool {
+	return age < o.Block.MaxSmallAge && h.size < smallHead && !h.unreplicated && live < o.MaxBytes/2
 }

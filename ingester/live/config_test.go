@@ -24,3 +24,21 @@ func TestMaxIdle(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichHeadsMayWait(t *testing.T) {
+	o := &Options{MaxBytes: 1 << 30, Block: BlockConfig{MaxSmallAge: 15 * time.Minute}}
+	for name, c := range map[string]struct {
+		head *Head
+		live int64
+		want bool
+	}{
+		"small":            {&Head{size: 200 << 10}, 100 << 20, true},
+		"large":            {&Head{size: 2 << 20}, 100 << 20, false},
+		"without replicas": {&Head{size: 200 << 10, unreplicated: true}, 100 << 20, false},
+		"in little memory": {&Head{size: 200 << 10}, 600 << 20, false},
+	} {
+		if got := o.mayWait(c.head, 6*time.Minute, c.live); got != c.want {
+			t.Errorf("%s: may wait is %v", name, got)
+		}
+	}
+}

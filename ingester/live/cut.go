@@ -123,7 +123,7 @@ func (s *Spans) announce(t *tenantState, now time.Time) {
 // due returns the time-based reason to cut a head, or "" if there is none.
 func (s *Spans) due(h *Head, now time.Time) string {
 	switch {
-	case h == nil || h.began.IsZero():
+	case h == nil || h.began.IsZero() || s.opts.mayWait(h, now.Sub(h.began), s.headBytes()):
 		return ""
 	case now.Sub(h.began) >= s.opts.Block.MaxAge:
 		return "age"

@@ -24,6 +24,8 @@ type Head struct {
 	commit   *wal.Commit    // commit of the last pushed portion
 	promoted int64          // bytes of promoted portions, as counted in usage.promoted
 
+	unreplicated bool // some portion has no other owner
+
 	usage *usage // where size and promoted are counted; nil until a portion is decoded
 
 	readers readers // has a lock of its own
@@ -57,6 +59,7 @@ func (h *Head) add(p *portion.Portion, pos wal.Position) {
 	}
 	of.Add(p.Seq, p.Seq)
 	h.records = append(h.records, pos)
+	h.unreplicated = h.unreplicated || len(p.Owners) == 0
 	h.grew = time.Now()
 	if h.began.IsZero() {
 		h.began = h.grew

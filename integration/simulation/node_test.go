@@ -65,6 +65,7 @@ func (n *node) start() {
 	}
 	cfg := ingester.DefaultConfig()
 	cfg.Block.MaxBytes, cfg.Block.MaxAge, cfg.Block.MaxIdle = 1<<20, n.blockAge, n.blockAge/3
+	cfg.Block.MaxSmallAge = 0 // as in a process whose ages are set
 	cfg.Log.SegmentBytes, cfg.Log.MaxBytes, cfg.Log.MinFreeBytes = 64<<10, 1<<30, 0
 	p := &process{host: h, node: n, began: time.Now().UnixNano(), ended: make(chan struct{})}
 	p.peer, err = ingester.Open(disk, "data/ingester", cfg, blocklist.New(h.bucket(true), lists, blocklist.Options{Logger: h.log, Now: h.now}),

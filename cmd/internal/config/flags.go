@@ -75,6 +75,7 @@ func (o *Flags) Load(f *pflag.FlagSet) (*Config, error) {
 		c.doubtEmptyFileName()
 	}
 	c.fitSizes()
+	c.fitBlockAges()
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}

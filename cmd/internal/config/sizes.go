@@ -27,3 +27,11 @@ func (c *Config) fitSizes() {
 		c.Gateway.MaxBodyBytes = min(max(c.Gateway.MaxBodyBytes, *request, c.Frontend.MaxUploadBytes), 1<<30)
 	}
 }
+
+// fitBlockAges lets the ages that an operator has set hold for small blocks too.
+func (c *Config) fitBlockAges() {
+	isSet := func(key string) bool { return c.Origin("ingester.block."+key) != "" }
+	if (isSet("max_age") || isSet("max_idle")) && !isSet("max_small_age") {
+		c.Ingester.Block.MaxSmallAge = 0
+	}
+}

@@ -1,7 +1,9 @@
 package config
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/pflag"
 )
@@ -58,6 +60,28 @@ func TestGatewayTakesWhatOthersTake(t *testing.T) {
 			t.Errorf("%s: %v", set, err)
 		} else if int64(got.Gateway.MaxBodyBytes) != want {
 			t.Errorf("%s: the gateway takes %s, want %d bytes", set, got.Gateway.MaxBodyBytes, want)
+		}
+	}
+}
+
+func TestBlockAgesThatAreSetHold(t *testing.T) {
+	for args, want := range map[string]time.Duration{
+		"":                                 15 * time.Minute,
+		"--set ingester.block.max_age=5m":  0,
+		"--set ingester.block.max_idle=1m": 0,
+		"--set ingester.block.max_age=1m --set ingester.block.max_small_age=1h": time.Hour,
+	} {
+		f := pflag.NewFlagSet("", pflag.ContinueOnError)
+		o := new(Flags)
+		o.Register(f)
+		if err := f.Parse(strings.Fields(args)); err != nil {
+			t.Fatal(err)
+		}
+		got, err := o.Load(f)
+		if err != nil {
+			t.Errorf("%q: %v", args, err)
+		} else if age := got.Ingester.Block.MaxSmallAge; age != want {
+			t.Errorf("%q: small blocks wait for %v, want %v", args, age, want)
 		}
 	}
 }
