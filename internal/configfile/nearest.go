@@ -5,16 +5,21 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/clewtrace/clew/internal/spelling"
 )
 
-// plainKey matches the keys that errors may quote. After a missing space or colon, as in {token:abc}, a key includes
+var keyCharacters = regexp.MustCompile(`^[\pL\pN_.*/-]+$`) // with a bound, it would take longer to compile than Clew takes to start
+
+// isPlainKey reports whether errors may quote a key. After a missing space or colon, as in {token:abc}, a key includes
 // its value.
-var plainKey = regexp.MustCompile(`^[\pL\pN_.*/-]{1,200}$`)
+func isPlainKey(key string) bool {
+	return utf8.RuneCountInString(key) <= 200 && keyCharacters.MatchString(key)
+}
 
 func shown(key string) string {
-	if plainKey.MatchString(key) {
+	if isPlainKey(key) {
 		return key
 	}
 	return "…"
@@ -27,7 +32,7 @@ func UnknownKey(key string, valid []string) string { return unknownKey("", key, 
 // keys of all sections.
 func unknownKey(prefix, name string, valid, all []string) string {
 	choices := "valid keys are " + strings.Join(valid, ", ")
-	if !plainKey.MatchString(name) {
+	if !isPlainKey(name) {
 		return "unknown key, or no space after its colon; " + choices
 	}
 	if near := nearestName(name, valid); near != "" {
