@@ -35,7 +35,8 @@ func (e *Endings) Of(i int, s ptrace.Span) Facts {
 		return e.judged[i] & (OutcomeFacts | CodeFacts)
 	}
 	of := e.scope(e.trace.Spans[i].Scope)
-	return SpanFacts(s, of.scope, of.resource) & (OutcomeFacts | CodeFacts)
+	get := ConventionalSpan(s, of.scope, of.resource)
+	return firstSigns(s, get).tested(outcomeTests, get).ending()
 }
 
 func (e *Endings) scope(i int32) decodedScope {

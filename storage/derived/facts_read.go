@@ -25,13 +25,18 @@ func SpanFacts(s ptrace.Span, scope pcommon.InstrumentationScope, res pcommon.Re
 func evidenceOf(s ptrace.Span, scope pcommon.InstrumentationScope, res pcommon.Resource) evidence {
 	service := trace.ServiceName(res.Attributes())
 	get := ConventionalSpan(s, scope, res)
-	first := signOfKind(int32(get(kindField).Num)) | isParentless.when(trace.ParentOf(s).IsZero())
+	first := firstSigns(s, get)
 	has := first.tested(signTests, get)
 	for _, f := range namespaceFields {
 		has |= signs(MeshName).when(has.has(signs(Proxy)) && isMeshName(service, f, get(f)))
 	}
 	has |= signs(Staged).when(has.has(isParentless) && SpanStage(s, scope) != NoStage)
 	return evidence{has, first.tested(meaningTests, get)}
+}
+
+// firstSigns returns the signs with which all tests of a span start.
+func firstSigns(s ptrace.Span, get dialect.Getter) signs {
+	return signOfKind(int32(get(kindField).Num)) | isParentless.when(trace.ParentOf(s).IsZero())
 }
 
 // tested adds the signs that some tests find in a span.

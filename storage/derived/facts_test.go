@@ -198,7 +198,8 @@ func (s *spans) facts(t *testing.T, rules *Rules) []Facts {
 			t.Fatalf("%v %q with %v differs among its kind", span.Kind(), span.Name(), span.Attributes().AsRaw())
 		}
 		differs := (outcomes.At(row) ^ all[place]).Has(OutcomeFacts|CodeFacts) || refused.Has(row) != all[place].Has(Refused)
-		if differs {
+		get := ConventionalSpan(span, scope.Scope(), rs.Resource())
+		if differs || firstSigns(span, get).tested(outcomeTests, get).ending() != all[place]&(OutcomeFacts|CodeFacts) {
 			t.Fatalf("%v %q with %v differs among the outcomes", span.Kind(), span.Name(), span.Attributes().AsRaw())
 		}
 		if byRow != nil && byRow[row] != all[place] || storage.ValueAt(revisions, row).Text != SpanRevision(span) {

@@ -53,6 +53,9 @@ const (
 
 var meaningTests = slices.Concat(endTests, []signTest{timeoutTest}, roleTests, []signTest{methodTest})
 
+// outcomeTests are those of meaningTests that signs.ending depends on.
+var outcomeTests = slices.Concat(endTests, []signTest{timeoutTest, methodTest})
+
 // endTests find how a span of any kind has ended. Of the fields of each, the first that shows a sign counts.
 var endTests = []signTest{
 	{fields: builtIn(storage.OfStatus), on: anyKind, read: signsOfStatus},
