@@ -91,7 +91,7 @@ func eachModelSpan(t *trace.Trace, raw bool, yield func(*model.Span) error) erro
 	}
 	for s := range byStart(t, raw) {
 		start, end := s.Start, s.End
-		var tags keyValues
+		tags := make(keyValues, 0, len(s.attributes)+4) // most spans get tags for their kind and scope
 		stored := s.tags(&tags)
 		out := &model.Span{
 			TraceID: modelTraceID(pcommon.TraceID(t.ID)), SpanID: modelSpanID(pcommon.SpanID(s.ID)), OperationName: valid(s.name),

@@ -2,6 +2,8 @@ package mcpapi
 
 import (
 	"cmp"
+	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,7 +30,7 @@ type cut struct {
 // cutter writes JSON within a cut, and counts what it leaves out.
 type cutter struct {
 	cut
-	out     strings.Builder
+	out     []byte
 	most    int // bytes after which writing is futile
 	lists   map[string]tally
 	dropped map[string]bool
@@ -61,14 +63,17 @@ func (c cut) apply(v *value, most int) (text string, losses []string) {
 	if w.texts > 0 {
 		losses = append(losses, fmt.Sprintf("the ends of the texts that have more than %d characters", c.text))
 	}
-	return w.out.String(), losses
+	return string(w.out), losses
 }
 
 func (w *cutter) write(v *value) {
 	text, isText := v.token.(string)
+	digits, isNumber := v.token.(json.Number)
 	switch {
 	case isText:
 		w.writeText(text)
+	case isNumber:
+		w.out = append(w.out, digits...)
 	case v.token == openObject:
 		w.writeItems(v, max(w.entries, minMembers), "{}")
 	case v.token == openList && slices.Contains(w.whole, v.name):
@@ -76,7 +81,7 @@ func (w *cutter) write(v *value) {
 	case v.token == openList:
 		w.writeItems(v, w.entries, "[]")
 	default:
-		w.out.WriteString(encode(v.token))
+		w.out = append(w.out, encode(v.token)...)
 	}
 }
 
@@ -86,36 +91,39 @@ func (w *cutter) writeText(text string) {
 		w.texts++
 		kept += "…"
 	}
-	w.out.WriteString(encode(kept))
+	w.out, _ = jsontext.AppendQuote(w.out, kept) // decoded text is valid UTF-8
 }
 
 func (w *cutter) writeItems(v *value, most int, brackets string) {
 	kept := v.items[:min(len(v.items), most)]
 	before := w.lists[v.name]
 	w.lists[v.name] = tally{before.lost + len(v.items) - len(kept), before.all + len(v.items)}
-	w.out.WriteByte(brackets[0])
+	w.out = append(w.out, brackets[0])
 	comma := ""
 	for _, item := range kept {
-		if w.out.Len() > w.most {
+		if len(w.out) > w.most {
 			return
 		}
 		if slices.Contains(w.details, item.name) {
 			w.dropped[item.name] = true
 			continue
 		}
-		w.out.WriteString(comma)
+		w.out = append(w.out, comma...)
 		comma = ","
 		if v.token == openObject {
 			w.writeText(item.name)
-			w.out.WriteByte(':')
+			w.out = append(w.out, ':')
 		}
 		w.write(item)
 	}
-	w.out.WriteByte(brackets[1])
+	w.out = append(w.out, brackets[1])
 }
 
 // head returns the first n characters of a text.
 func head(text string, n int) string {
+	if len(text) <= n {
+		return text
+	}
 	for i := range text {
 		if n <= 0 {
 			return text[:i]

@@ -3,7 +3,6 @@ package zipkinapi
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/open-telemetry/opentelemetry-collector-contrib/pkg/translator/zipkin/zipkinv2"
 	zipkin "github.com/openzipkin/zipkin-go/model"
@@ -90,7 +89,7 @@ func (e encoder) span(s *zipkin.SpanModel, own *trace.Span) {
 	e.Key("traceId")
 	e.Str(s.TraceID.String())
 	e.Key("id")
-	e.Str(s.ID.String())
+	e.Hex(own.ID[:])
 	if !own.Parent.IsZero() {
 		e.Key("parentId")
 		e.Hex(own.Parent[:])
@@ -137,7 +136,9 @@ func (e encoder) span(s *zipkin.SpanModel, own *trace.Span) {
 	if len(s.Tags) > 0 {
 		e.Key("tags")
 		e.Object()
-		for _, k := range slices.SortedFunc(maps.Keys(s.Tags), strings.Compare) {
+		keys := slices.AppendSeq(make([]string, 0, 64), maps.Keys(s.Tags))
+		slices.Sort(keys)
+		for _, k := range keys {
 			e.Name(k)
 			e.Str(s.Tags[k])
 		}

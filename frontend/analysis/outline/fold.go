@@ -80,9 +80,6 @@ func (n *Node) subtreeShape() uint64 {
 	return shape
 }
 
-// extent includes the work that goes on after the span, as a consumer's does after its producer.
-func (n *Node) extent() time.Duration { return n.over.Sub(n.Begin()) }
-
 // fold lets one sibling stand for the others of its shape, except for outliers and those that are shown already.
 func fold(siblings []*Node) {
 	if len(siblings) < minRepeats {
@@ -101,7 +98,7 @@ func fold(siblings []*Node) {
 		if len(group) < 3 { // the fold would take the place of one span
 			continue
 		}
-		at := max(slices.IndexFunc(group, func(n *Node) bool { return n.extent() <= usual }), 0)
+		at := max(slices.IndexFunc(group, func(n *Node) bool { return n.extent <= usual }), 0)
 		example := group[at]
 		example.Repeats = slices.Delete(group, at, at+1)
 		slices.SortStableFunc(example.Repeats, func(a, b *Node) int { return cmp.Compare(a.Duration(), b.Duration()) })
@@ -114,15 +111,15 @@ func fold(siblings []*Node) {
 // markOutliers returns the longest extent that is usual in a group.
 func markOutliers(group []*Node) (usual time.Duration) {
 	sorted := longestFirst(group)
-	usual = outlierFactor*sorted[len(sorted)/2].extent() + clockTolerance
+	usual = outlierFactor*sorted[len(sorted)/2].extent + clockTolerance
 	for _, n := range sorted[:min(len(sorted), maxOutliers)] {
-		n.Outlier = n.extent() > usual
+		n.Outlier = n.extent > usual
 	}
 	return usual
 }
 
 func longestFirst(nodes []*Node) []*Node {
-	return slices.SortedStableFunc(slices.Values(nodes), func(a, b *Node) int { return cmp.Compare(b.extent(), a.extent()) })
+	return slices.SortedStableFunc(slices.Values(nodes), func(a, b *Node) int { return cmp.Compare(b.extent, a.extent) })
 }
 
 // Folded returns the sums over the subtrees of Repeats. total counts only their roots.

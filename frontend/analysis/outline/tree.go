@@ -56,8 +56,9 @@ type Node struct {
 	Repeats        []*Node
 	FoldedInto     *Node
 
-	shape uint64    // is equal for subtrees that do the same with the same outcome
-	over  time.Time // when the last span of the subtree ends
+	shape  uint64        // is equal for subtrees that do the same with the same outcome
+	over   time.Time     // when the last span of the subtree ends
+	extent time.Duration // until then: work may go on after the span, as a consumer's does after its producer
 }
 
 // Timed reports whether the span has a start. One without would stretch the trace back to 1970.
@@ -143,6 +144,7 @@ func (n *Node) addChildren() {
 			n.over = c.over
 		}
 	}
+	n.extent = n.over.Sub(n.Begin())
 	n.shape = n.subtreeShape()
 }
 
