@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
+	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
@@ -42,7 +43,18 @@ type Lab struct {
 // New starts a lab, which stops at the end of the test.
 func New(t testing.TB) *Lab {
 	t.Helper()
-	in := ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig())
+	return around(t, ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig()))
+}
+
+// InBucket is New with a store that queriers take for a bucket.
+func InBucket(t testing.TB) *Lab {
+	t.Helper()
+	in, err := ingestertest.OpenOn(t, vfs.NewMemory(), "data", ingester.DefaultConfig(), new(backendtest.Memory))
+	must(t, err)
+	return around(t, in)
+}
+
+func around(t testing.TB, in *ingestertest.Instance) *Lab {
 	t.Cleanup(in.Stop)
 	l := &Lab{TB: t, Blocks: in.Blocks, Live: recent.Alone(in.Identity(), in), Next: spans.New(),
 		ingester: in, boot: uuid.New(), pushes: map[tenant.ID]uint64{}}

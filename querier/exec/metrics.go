@@ -55,10 +55,11 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	j := &Job[*metrics.Aggregator]{Set: s, Needs: m.Needs(), Unit: view.Traces, Sources: sources, Empty: m,
 		Observe: observeMetrics, MayMatch: (*metrics.Aggregator).MayMatch, Programs: m.Programs(), Pushdown: pushDownMetrics}
 	j.KeepOpen = j.Needs.SomeSpans
+	x := newExemplarSearch(j)
 	j.Rollup = func(ctx context.Context, to *metrics.Aggregator, v view.View) (bool, error) {
-		return metricsFromRollup(ctx, j, to, v)
+		return metricsFromRollup(ctx, x, to, v)
 	}
-	j.RollupNeeds = func(v view.View) snapshot.Needs { return metricsRollupNeeds(j, v) }
+	j.RollupNeeds = func(v view.View) snapshot.Needs { return metricsRollupNeeds(j, x, v) }
 	counts := plan.Counts{ByRollupFields: m.CountsRemoved(), Subject: rollups.Operations, View: m.RollupView()}
 	if s.PlanRemoved(counts, m.Within()) {
 		j.First = func(ctx context.Context) error { return newSums(j).addRemoved(ctx) }
@@ -72,7 +73,7 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 		j.Unit = view.Spans
 	}
 	if overall.Store && !m.IsCompare() {
-		if p := newMetricsPartials(j); p != nil {
+		if p := newMetricsPartials(j, x); p != nil {
 			j.Partials, j.AddSplit = p, p.addSplitTraces
 		}
 	}
@@ -87,6 +88,9 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 		})
 	}
 	if err := j.Run(ctx); err != nil {
+		return err
+	}
+	if err := x.addMissing(ctx); err != nil {
 		return err
 	}
 	return answer(ctx, Counted{j.Total, nil, j.completenessOf(m.Within()), s.Steps()})
@@ -107,14 +111,8 @@ func pushDownMetrics(ctx context.Context, to *metrics.Aggregator, batches []view
 	return to.ObserveRemote(ctx, view.SpansOf(batches), rows)
 }
 
-// A rollup names no exemplars, so they come from the first traces of the block. Trace IDs are
-// random, so these traces are spread over the block's whole time. The search covers at least
-// minExemplarRows, which is normally one row group. It goes on while a series has no exemplar at all, up to
-// maxExemplarBatches and as long as the result fits into the cache.
-const minExemplarRows, maxExemplarBatches = 8 << 10, 8
-
 // metricsRollupNeeds is Job.RollupNeeds.
-func metricsRollupNeeds(j *Job[*metrics.Aggregator], v view.View) snapshot.Needs {
+func metricsRollupNeeds(j *Job[*metrics.Aggregator], x *exemplarSearch, v view.View) snapshot.Needs {
 	counter := j.Empty
 	if j.Partials != nil {
 		if own, ok := j.Partials.Begin(v); ok {
@@ -122,7 +120,7 @@ func metricsRollupNeeds(j *Job[*metrics.Aggregator], v view.View) snapshot.Needs
 		}
 	}
 	n := snapshot.RollupNeeds(rollups.Operations, counter.RollupView())
-	if counter.WantsExemplars() {
+	if counter.WantsExemplars() && !x.skips(v.Source) {
 		n.AddTraces()
 		n.Columns, n.Batches = j.Empty.Reads, 1
 	}
@@ -130,29 +128,13 @@ func metricsRollupNeeds(j *Job[*metrics.Aggregator], v view.View) snapshot.Needs
 }
 
 // metricsFromRollup is Job.Rollup.
-func metricsFromRollup(ctx context.Context, j *Job[*metrics.Aggregator], to *metrics.Aggregator, v view.View) (ok bool, err error) {
+func metricsFromRollup(ctx context.Context, x *exemplarSearch, to *metrics.Aggregator, v view.View) (ok bool, err error) {
 	stored, ok, err := v.Rollup().Rollup(ctx, rollups.Operations, to.RollupView())
 	if ok && err == nil {
 		ok, err = to.ObserveRollup(ctx, stored)
 	}
-	if !ok || err != nil || !to.WantsExemplars() {
+	if !ok || err != nil || !to.WantsExemplars() || x.skips(v.Source) {
 		return ok, err
 	}
-	batches, err := v.Batches(ctx)
-	first := 0 // batches that are searched in any case, and so prefetched
-	for rows := 0; first < len(batches) && rows < minExemplarRows; first++ {
-		rows += batches[first].Spans.Rows()
-	}
-	reads := func(ctx context.Context, n int) []storage.Field { return j.Empty.Reads(ctx, batches[n].Spans) }
-	prefetch := snapshot.NewPrefetch(view.SpansOf(batches), reads).StartFirst(ctx, first)
-	for n := 0; n < len(batches) && err == nil; n++ {
-		if n >= first && (n >= maxExemplarBatches || to.NearlyFull() || !to.LacksExemplars()) {
-			break
-		}
-		b := &batches[n]
-		err = j.Set.ReadBatch(ctx, prefetch, n, to.Bytes(b.Spans), func(ctx context.Context) error {
-			return to.FindExemplars(ctx, b.Spans, b.Traces, b.Except)
-		})
-	}
-	return true, err
+	return true, x.search(ctx, to, v)
 }

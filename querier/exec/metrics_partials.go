@@ -17,6 +17,7 @@ import (
 type metricsPartials struct {
 	set    *view.Set
 	job    *Job[*metrics.Aggregator]
+	search *exemplarSearch
 	query  cache.Digest // without the step
 	gaveUp atomic.Bool
 }
@@ -40,8 +41,8 @@ var (
 )
 
 // newMetricsPartials returns nil if the partial aggregates of the query are known to be too large.
-func newMetricsPartials(j *Job[*metrics.Aggregator]) *metricsPartials {
-	p := &metricsPartials{set: j.Set, job: j, query: cache.With(cache.With(j.Set.Digest(), j.Empty.PartialKey()), j.Unit)}
+func newMetricsPartials(j *Job[*metrics.Aggregator], search *exemplarSearch) *metricsPartials {
+	p := &metricsPartials{set: j.Set, job: j, search: search, query: cache.With(cache.With(j.Set.Digest(), j.Empty.PartialKey()), j.Unit)}
 	if tooLarge, _ := cachedTooLarge.Get(p.set.Cache, p.queryKey()); tooLarge {
 		return nil
 	}
@@ -61,6 +62,9 @@ func (p *metricsPartials) keyOf(v view.View, empty *metrics.Aggregator) cache.Ke
 	inputs, _ := v.Digest()
 	if w := p.job.weightOf(v); w > 1 { // with other steps, the same query may use rollups instead
 		inputs = cache.With(inputs, w)
+	}
+	if p.search.skips(v.Source) {
+		inputs = cache.With(inputs, "without exemplars")
 	}
 	if empty.PartialStep() == 0 { // the entry has no points that say which of the spans were counted
 		inputs = cache.With(inputs, snapshot.StartsOf(p.set.Sources[v.Source].BoundsIn(p.job.Empty.Within())))

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -335,15 +336,22 @@ func (m *Aggregator) WantsExemplars() bool { return m.query.maxExemplars > 0 && 
 
 // LacksExemplars reports whether some group has spans but no exemplar at any point.
 func (m *Aggregator) LacksExemplars() bool {
-	for t := range m.seriesCounters {
-		if t.exemplars != nil && t.lacksExemplars() {
-			return true
-		}
+	for range m.PeaksWithoutExemplars {
+		return true
 	}
 	return false
 }
 
-func (t *seriesCounter) lacksExemplars() bool {
+// PeaksWithoutExemplars yields for each such group the starts of the point at which it has the most spans.
+func (m *Aggregator) PeaksWithoutExemplars(yield func(storage.TimeRange) bool) {
+	for t := range m.seriesCounters {
+		if t.exemplars != nil && !t.peaksWithoutExemplars(yield) {
+			return
+		}
+	}
+}
+
+func (t *seriesCounter) peaksWithoutExemplars(yield func(storage.TimeRange) bool) (more bool) {
 	groupOf := func(n int, isSeries bool) int {
 		if isSeries {
 			return int(t.series[n].group)
@@ -356,17 +364,30 @@ func (t *seriesCounter) lacksExemplars() bool {
 			shown.Set(groupOf(slot/t.exemplars.slots, t.inBuckets()))
 		}
 	}
+	spans := func(c cellindex.Cell) float64 {
+		if t.hasBins {
+			return t.bins[c.Number].Count()
+		}
+		return t.count(c.Number)
+	}
 	var cells []cellindex.Cell
 	for row := range t.rows() {
-		if shown.Has(groupOf(row, t.Func == traceql.HistogramOverTime)) {
+		group := groupOf(row, t.Func == traceql.HistogramOverTime)
+		if shown.Has(group) {
 			continue
 		}
-		cells = t.cellsOf(int32(row), cells)
-		if len(cells) > 0 {
-			return true
+		if cells = t.cellsOf(int32(row), cells); len(cells) == 0 {
+			continue
+		}
+		shown.Set(group)
+		peak := slices.MaxFunc(cells, func(a, b cellindex.Cell) int { return cmp.Compare(spans(a), spans(b)) })
+		steps := t.query.steps
+		end := steps.First + uint64(peak.Column)*steps.Step + 1
+		if !yield(storage.TimeRange{Start: end - min(steps.Step, end), End: end}) {
+			return false
 		}
 	}
-	return false
+	return true
 }
 
 // NearlyFull reports whether more exemplars might make an Aggregator from ForSource fail with ErrPartialTooLarge.
