@@ -32,6 +32,8 @@ type errorQuery struct {
 	set    *view.Set
 	req    *errorcount.Request
 	reader *errorcount.Reader
+	// byBlock says that the answer gets Blocks.
+	byBlock bool
 
 	mu      sync.Mutex
 	table   *errorcount.Table
@@ -57,6 +59,7 @@ func Errors(ctx context.Context, s *view.Set, req *errorcount.Request, reader *e
 	}
 	s.PlanRemoved(plan.Counts{}, req.Within())
 	q, done, begun := &errorQuery{set: s, req: req, reader: reader}, 0, 0
+	q.byBlock = s.Remote() && s.SpansInBlocks(sources) < req.BlocksBelow
 	j := &Job[*errorFork]{Set: s, Unit: view.Spans, Sources: sources, Empty: &errorFork{q: q, isEmpty: true}, Observe: observeErrors, Views: viewsIn(s, req.Within()),
 		Multiply:   func(f *errorFork, n uint32) { f.builder.Multiply(n) },
 		BeforePass: func() { q.table, done, begun = errorcount.NewTable(req), 0, 0 },
@@ -103,10 +106,15 @@ func viewsIn(s *view.Set, within storage.TimeRange) func(context.Context, []int3
 	}
 }
 
-func (q *errorQuery) add(ctx context.Context, l *errorcount.List) error {
+// add adds a list. of is nil unless the list has all errors of that view.
+func (q *errorQuery) add(ctx context.Context, l *errorcount.List, of *view.View) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.table.Add(l)
+	if q.byBlock && of != nil && q.set.InManifest(of.Source) {
+		q.table.AddBlock(l, of.Name(), of.Bounds().Spans)
+	} else {
+		q.table.Add(l)
+	}
 	if more := q.table.Bytes() - q.charged; more > 0 {
 		if err := memory.Of(ctx).Query().Charge(more); err != nil {
 			return err
@@ -150,7 +158,7 @@ func (f *errorFork) Merge(ctx context.Context, o *errorFork) error {
 		if err := memory.Of(ctx).Charge(o.builder.Bytes()); err != nil {
 			return err
 		}
-		return f.q.add(ctx, o.builder.List())
+		return f.q.add(ctx, o.builder.List(), nil)
 	}
 	f.builder.Merge(o.builder)
 	return f.checkSize()
@@ -229,7 +237,7 @@ func (q *errorQuery) Lookup(v view.View) *Partial[*errorFork] {
 	if !ok {
 		return nil
 	}
-	return q.adding(l, Seen{})
+	return q.adding(v, l, Seen{})
 }
 
 // fromSummary returns the errors that the summary of a view has, or nil. A summary has only the newest examples, so
@@ -253,7 +261,7 @@ func (q *errorQuery) fromSummary(ctx context.Context, v view.View, keep bool) *P
 	if before > 0 && !l.AllBefore(before) {
 		return nil
 	}
-	return q.adding(l, Seen{})
+	return q.adding(v, l, Seen{})
 }
 
 // Begin implements Partials.
@@ -268,7 +276,7 @@ func (q *errorQuery) Finish(v view.View, f *errorFork, seen Seen) *Partial[*erro
 	}
 	l := f.builder.List()
 	q.keep(v, q.reader.Key, q.req.Except, l)
-	return q.adding(l, seen)
+	return q.adding(v, l, seen)
 }
 
 // keep caches the list that a scan has made.
@@ -283,6 +291,6 @@ func (q *errorQuery) keep(v view.View, where string, except errorcount.SpanSet, 
 // GiveUp implements Partials. Only the view that has too many different errors is read without the cache.
 func (q *errorQuery) GiveUp() bool { return true }
 
-func (q *errorQuery) adding(l *errorcount.List, seen Seen) *Partial[*errorFork] {
-	return &Partial[*errorFork]{seen, func(ctx context.Context, _ *errorFork) error { return q.add(ctx, l) }}
+func (q *errorQuery) adding(v view.View, l *errorcount.List, seen Seen) *Partial[*errorFork] {
+	return &Partial[*errorFork]{seen, func(ctx context.Context, _ *errorFork) error { return q.add(ctx, l, &v) }}
 }

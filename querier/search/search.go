@@ -157,7 +157,11 @@ func (s *search) sources(ctx context.Context, within storage.TimeRange) (list []
 	} else {
 		list, err = s.set.ToSearch(ctx, within)
 	}
-	s.inRange = s.set.Sample(list, only.MaxSpans)
+	if len(only.Blocks) > 0 {
+		s.inRange = s.set.SampleAs(list, only.Blocks)
+	} else {
+		s.inRange = s.set.Sample(list, only.MaxSpans)
+	}
 	return s.set.Owned(s.inRange), err
 }
 

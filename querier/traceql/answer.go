@@ -61,7 +61,7 @@ type SearchAnswer struct {
 type TraceMatch struct {
 	storage.Summary
 	Spansets []Spanset
-	// OneIn is the number of traces that this one stands for because of TraceFilter.MaxSpans, or else 0.
+	// OneIn is the number of traces that this one stands for because of TraceFilter.MaxSpans or Blocks, or else 0.
 	OneIn float64 `json:",omitempty"`
 }
 

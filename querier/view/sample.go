@@ -28,6 +28,21 @@ func (s blockSample) has(batch int) bool { return s.stride <= 1 || batch%s.strid
 // sampled views must not be cached.
 func (s *Set) Sample(sources []int32, most int64) []int32 {
 	s.sampled = sampleBlocks(s.Sources, sources, most)
+	return s.leftInSample(sources)
+}
+
+// SampleAs is Sample for a choice of whole blocks. See traceql.TraceFilter.Blocks.
+func (s *Set) SampleAs(sources []int32, oneIn map[string]float64) []int32 {
+	s.sampled = map[int32]blockSample{}
+	for _, i := range sources {
+		if n, ok := oneIn[s.Sources[i].Name()]; ok {
+			s.sampled[i] = blockSample{stride: 1, oneIn: n}
+		}
+	}
+	return s.leftInSample(sources)
+}
+
+func (s *Set) leftInSample(sources []int32) []int32 {
 	left := slices.DeleteFunc(slices.Clone(sources), func(i int32) bool {
 		sample, ok := s.sampled[i]
 		return ok && sample.oneIn == 0
@@ -41,6 +56,9 @@ func (s *Set) IsSampled() bool { return s.sampled != nil }
 
 // OneIn returns how many traces each trace of a sampled source stands for. It is 0 for a source that is read whole.
 func (s *Set) OneIn(source int32) float64 { return s.sampled[source].oneIn }
+
+// SkipsBatchesOf reports whether the sample has only some batches of a source.
+func (s *Set) SkipsBatchesOf(source int32) bool { return s.sampled[source].stride > 1 }
 
 // inSample returns the elements of a list that belong to the sampled batches of a view. The list begins with the
 // batch numbered first, because a shard may have only a run of them.

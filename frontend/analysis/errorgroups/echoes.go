@@ -39,15 +39,21 @@ const (
 
 // votes are the judged errors of one group.
 type votes struct {
-	spans  int
-	weight float64
-	// echoes has the weights by the origin's group, and then by its service.
-	echoes map[string]map[string]float64
+	spans int
+	// read has them as they were read, and scaled by the number of traces that each stands for.
+	read, scaled weights
 	// round has the votes of all groups in the same traces.
 	round map[string]*votes
 }
 
-// tracer is the state of findEchoes.
+// weights divide some errors by their origins.
+type weights struct {
+	all float64
+	// echoes has the weights by the origin's group, and then by its service.
+	echoes map[string]map[string]float64
+}
+
+// tracer finds the echoes among the errors of a request.
 type tracer struct {
 	*finder
 	known      []string // the sorted IDs of all groups
@@ -55,48 +61,66 @@ type tracer struct {
 	votes      map[string]*votes // by group
 	// refusals has the IDs of the origins that are groups of refused spans.
 	refusals map[string]bool
-	// oneIn is the number of row groups that each searched one stands for.
+	// exhausted has the IDs of the groups of which no larger sample can be had.
+	exhausted map[string]bool
+	// blocks is the traceql.TraceFilter.Blocks of all rounds, so that only the first waits for the store.
+	blocks map[string]float64
+	// oneIn is the number of errors that each searched one stands for.
 	oneIn float64
+
+	rounds int // so far
+	took   time.Duration
+	failed bool
 }
 
-// findEchoes sets EchoOf in the groups of the answer. The counts do not depend on it, so a search that fails only
-// leaves groups untraced.
-func (f *finder) findEchoes(parent context.Context, known []string) error {
+func (f *finder) newTracer(counted *errorcount.Answer) *tracer {
+	t := &tracer{finder: f, known: counted.Known, classifier: new(errorkind.Classifier).Worker(), votes: map[string]*votes{}, oneIn: 1,
+		refusals: map[string]bool{}, exhausted: map[string]bool{}}
+	// Few errors are all read. No querier knows in which blocks those with logged exceptions are.
+	if counted.Spans > joinedRounds*f.traced && len(f.joined) == 0 {
+		c := chooseBlocks(counted.Blocks, f.drawn)
+		t.blocks, t.oneIn = c.oneIn, float64(counted.Spans)/float64(max(counted.Spans-c.leftOut, 1))
+	}
+	return t
+}
+
+// trace runs further rounds, which prefer the first groups. It does not use their states. The counts do not depend on it,
+// so a search that fails only leaves groups untraced.
+func (t *tracer) trace(parent context.Context, groups []*Group, rounds int) {
 	half, cancelHalf := memory.WithHalfTheTime(parent)
 	defer cancelHalf()
-	ctx, cancel := context.WithTimeout(half, echoTime)
+	ctx, cancel := context.WithTimeout(half, echoTime-t.took)
 	defer cancel()
-	t := &tracer{finder: f, known: known, classifier: new(errorkind.Classifier).Worker(), votes: map[string]*votes{}, oneIn: 1,
-		refusals: map[string]bool{}}
-	exhausted := map[string]bool{}
-	for round := range echoRounds {
+	defer func(began time.Time) { t.took += time.Since(began) }(time.Now())
+	for end := t.rounds + rounds; t.rounds < end && !t.failed; t.rounds++ {
 		open := map[string]*Group{}
-		for _, g := range f.out.Groups {
-			if !exhausted[g.ID] && !t.hasVotes(g, enoughTraced) && (round == 0 || len(open) < groupsOfRound) {
+		for _, g := range groups {
+			if !t.exhausted[g.ID] && !t.hasVotes(g, enoughTraced) && (t.rounds == 0 || len(open) < groupsOfRound) {
 				open[g.ID] = g
 			}
 		}
 		if len(open) == 0 {
-			break
+			return
 		}
 		all, err := t.sample(ctx, open)
-		if err != nil {
-			break
-		}
+		t.failed = err != nil
 		for id := range open {
-			exhausted[id] = all
+			t.exhausted[id] = all
 		}
 	}
+}
+
+// setEchoes sets EchoOf in the groups of the answer.
+func (t *tracer) setEchoes() {
 	complete := t.complete()
-	for _, g := range f.out.Groups {
+	for _, g := range t.out.Groups {
 		if t.hasVotes(g, minTraced) {
 			t.votes[g.ID].apply(g, complete)
 			t.markRefusals(g)
 		} else {
-			f.out.Untraced++
+			t.out.Untraced++
 		}
 	}
-	return parent.Err()
 }
 
 // complete returns the votes of the groups whose traces were all read. A narrowed request has none, because an
@@ -147,21 +171,27 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 		Within: storage.TimeRange{Start: uint64(t.Start.UnixNano()), End: uint64(t.End.UnixNano())},
 		Sample: spans.ByHash(share, searchedSpans), SpansOfTrace: t.spansOfTrace, Page: tracedPage,
 	}
+	selection.Sample.Blocks = t.blocks
 	found, read := map[string]*votes{}, 0
-	var cut []storage.Summary
+	var early, late []cutTrace
 	reader := spans.Reader{Source: t.q, Tenant: t.tenant, MaxTraces: t.MaxTraces}
 	_, err = reader.Each(ctx, &selection, func(_ context.Context, page *traceql.SearchAnswer) error {
-		if page.Sampled && len(page.Traces) == 0 {
+		if t.blocks == nil && page.Sampled && len(page.Traces) == 0 {
 			t.oneIn *= float64(t.traced)
 		}
 		for i := range page.Traces {
 			match := &page.Traces[i]
-			t.oneIn = max(t.oneIn, match.OneIn)
+			if t.blocks == nil {
+				t.oneIn = max(t.oneIn, match.OneIn)
+			}
 			read += match.Spans
-			if match.Start < selection.Within.Start || match.End > selection.Within.End {
-				cut = append(cut, match.Summary)
-			} else {
-				t.judge(match, found)
+			switch cut := (cutTrace{match.ID, match.Start, match.End, match.OneIn}); {
+			case cut.start < selection.Within.Start:
+				early = append(early, cut)
+			case cut.end > selection.Within.End:
+				late = append(late, cut)
+			default:
+				t.judge(match, match.OneIn, found)
 			}
 		}
 		if read >= rounds*tracedSpans {
@@ -169,8 +199,10 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 		}
 		return nil
 	})
-	if err == nil && len(cut) > 0 {
-		err = t.judgeCut(ctx, reader, selection, cut, found)
+	for _, cut := range [][]cutTrace{early, late} { // apart, or the search would ask all blocks in between
+		if err == nil && len(cut) > 0 {
+			err = t.judgeCut(ctx, reader, selection, cut, found)
+		}
 	}
 	for id := range open {
 		if v, before := found[id], t.votes[id]; v != nil && (before == nil || v.spans > before.spans) {
@@ -180,27 +212,35 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 	return share >= 1, err
 }
 
-// judgeCut reads again the traces that cross an end of a selection's time range, because a cause may lie beyond it.
-func (t *tracer) judgeCut(ctx context.Context, reader spans.Reader, s spans.Selection, cut []storage.Summary, found map[string]*votes) error {
-	var ids []trace.ID
+// cutTrace is a trace of the sample that crosses an end of the time range.
+type cutTrace struct {
+	id         trace.ID
+	start, end uint64
+	oneIn      float64
+}
+
+// judgeCut reads some traces again, because a cause may lie beyond the time range.
+func (t *tracer) judgeCut(ctx context.Context, reader spans.Reader, s spans.Selection, cut []cutTrace, found map[string]*votes) error {
+	oneIn := map[trace.ID]float64{}
 	first, last := uint64(max(t.Start.Add(-spanMargin).UnixNano(), 1)), uint64(t.End.Add(spanMargin).UnixNano())
-	for i := range cut {
-		ids = append(ids, cut[i].ID)
-		s.Within.Start = min(s.Within.Start, max(cut[i].Start, first))
-		s.Within.End = max(s.Within.End, min(cut[i].End+1, last))
+	s.Within = storage.TimeRange{Start: last, End: first}
+	for _, c := range cut {
+		oneIn[c.id] = c.oneIn
+		s.Within.Start = min(s.Within.Start, max(c.start, first))
+		s.Within.End = max(s.Within.End, min(c.end+1, last))
 	}
-	s.Sample = spans.ByID(ids)
+	s.Sample = spans.ByID(slices.Collect(maps.Keys(oneIn)))
 	_, err := reader.Each(ctx, &s, func(_ context.Context, page *traceql.SearchAnswer) error {
 		for i := range page.Traces {
-			t.judge(&page.Traces[i], found)
+			t.judge(&page.Traces[i], oneIn[page.Traces[i].ID], found)
 		}
 		return nil
 	})
 	return err
 }
 
-// judge adds the errors of a trace to the votes of their groups.
-func (t *tracer) judge(match *traceql.TraceMatch, found map[string]*votes) {
+// judge adds the errors of a trace to the votes of their groups. oneIn is as in traceql.TraceMatch.
+func (t *tracer) judge(match *traceql.TraceMatch, oneIn float64, found map[string]*votes) {
 	if len(match.Spansets) != 1 || match.Spansets[0].Matched > len(match.Spansets[0].Spans) {
 		return
 	}
@@ -219,9 +259,12 @@ func (t *tracer) judge(match *traceql.TraceMatch, found map[string]*votes) {
 			}
 			voted[id] = true
 			if found[id] == nil {
-				found[id] = &votes{echoes: map[string]map[string]float64{}, round: found}
+				found[id] = &votes{round: found}
 			}
-			found[id].add(n, origin, n.origin != n && (origin != id || n.probe != nil || n.wrapsOrigin()))
+			v, isEcho := found[id], n.origin != n && (origin != id || n.probe != nil || n.wrapsOrigin())
+			v.spans++
+			v.read.add(n, origin, isEcho, 1)
+			v.scaled.add(n, origin, isEcho, max(oneIn, 1))
 		}
 	}
 }
@@ -254,62 +297,68 @@ func (t *tracer) markRefusals(g *Group) {
 	}
 }
 
-func (v *votes) add(n *node, origin string, isEcho bool) {
-	v.spans++
-	v.weight += 1 + n.Extra
-	if !isEcho {
-		return
+func (w *weights) add(n *node, origin string, isEcho bool, times float64) {
+	weight := (1 + n.Extra) * times
+	w.all += weight
+	if isEcho {
+		w.addEcho(origin, errorkind.Clip(n.origin.Service, errorkind.MaxText), weight)
 	}
-	if v.echoes[origin] == nil {
-		v.echoes[origin] = map[string]float64{}
-	}
-	v.echoes[origin][errorkind.Clip(n.origin.Service, errorkind.MaxText)] += 1 + n.Extra
 }
 
-// withCounted returns the votes of a group, scaled to its count. The echoes of complete origins are counted in the
-// traces of those, since the group's own sample has too few of a rare origin. The sample divides the rest.
-func (v *votes) withCounted(g *Group, complete map[string]*votes) *votes {
-	out := &votes{weight: float64(g.Count), echoes: map[string]map[string]float64{}}
-	rest := out.weight
-	sampled := v.weight
-	for id, origin := range complete {
-		counted := origin.round[g.ID]
-		// The sample has more if the origin also has errors outside Request.Part.
-		if counted == nil || counted.weightOf(id) < v.weightOf(id) {
-			continue
-		}
-		out.echoes[id] = counted.echoes[id]
-		rest -= counted.weightOf(id)
-		sampled -= v.weightOf(id)
+func (w *weights) addEcho(origin, service string, weight float64) {
+	if w.echoes == nil {
+		w.echoes = map[string]map[string]float64{}
 	}
-	for id, byService := range v.echoes {
-		if out.echoes[id] != nil {
-			continue
-		}
-		out.echoes[id] = map[string]float64{}
-		for service, weight := range byService {
-			out.echoes[id][service] = weight / sampled * max(rest, 0)
-		}
+	if w.echoes[origin] == nil {
+		w.echoes[origin] = map[string]float64{}
 	}
-	return out
+	w.echoes[origin][service] += weight
 }
 
-func (v *votes) weightOf(origin string) (sum float64) {
-	for _, weight := range v.echoes[origin] {
+func (w *weights) of(origin string) (sum float64) {
+	for _, weight := range w.echoes[origin] {
 		sum += weight
 	}
 	return sum
 }
 
+// withCounted returns the votes of a group, scaled to its count. The echoes of complete origins are counted in the
+// traces of those, since the group's own sample has too few of a rare origin. The sample divides the rest.
+func (v *votes) withCounted(g *Group, complete map[string]*votes) weights {
+	out := weights{all: float64(g.Count), echoes: map[string]map[string]float64{}}
+	rest := out.all
+	sampled := v.scaled.all
+	for id, origin := range complete {
+		counted := origin.round[g.ID]
+		// The sample has more if the origin also has errors outside Request.Part.
+		if counted == nil || counted.read.of(id) < v.read.of(id) {
+			continue
+		}
+		out.echoes[id] = counted.read.echoes[id]
+		rest -= counted.read.of(id)
+		sampled -= v.scaled.of(id)
+	}
+	for id, byService := range v.scaled.echoes {
+		if out.echoes[id] != nil {
+			continue
+		}
+		for service, weight := range byService {
+			out.addEcho(id, service, weight/sampled*max(rest, 0))
+		}
+	}
+	return out
+}
+
 // apply divides the count of a group as its votes are divided. The parts never add up to more than the count.
 func (v *votes) apply(g *Group, complete map[string]*votes) {
+	w := v.read
 	if v.spans < storedCount(g) {
 		g.EchoSample = v.spans
-		v = v.withCounted(g, complete)
+		w = v.withCounted(g, complete)
 	}
 	weight, given := 0.0, 0
-	for _, id := range slices.Sorted(maps.Keys(v.echoes)) {
-		byService, origin := v.echoes[id], errorcount.Origin{Group: id}
+	for _, id := range slices.Sorted(maps.Keys(w.echoes)) {
+		byService, origin := w.echoes[id], errorcount.Origin{Group: id}
 		most := 0.0
 		for _, service := range slices.Sorted(maps.Keys(byService)) {
 			weight += byService[service]
@@ -317,7 +366,7 @@ func (v *votes) apply(g *Group, complete map[string]*votes) {
 				origin.Service, most = service, byService[service]
 			}
 		}
-		origin.Count = min(int(math.Round(weight/v.weight*float64(g.Count))), g.Count) - given
+		origin.Count = min(int(math.Round(weight/w.all*float64(g.Count))), g.Count) - given
 		given += origin.Count
 		if origin.Count > 0 {
 			g.EchoOf = append(g.EchoOf, origin)

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/engine/errorcount"
@@ -118,7 +120,8 @@ type bounds struct {
 	messages int // groups that differ only in their messages and peers
 	listed   int // groups in the result
 	tallied  int // kinds that one pass ranks
-	traced   int // errors whose traces one round of findEchoes aims to read
+	traced   int // errors whose traces one round of a tracer aims to read
+	drawn    int // the fewest spans from which a tracer draws those
 
 	// joinedTraces and joinedSpans limit what is read for the logged exceptions of one time range, and joinedOfTrace
 	// the spans and the records of one trace.
@@ -133,7 +136,7 @@ type bounds struct {
 	wholeTraces  int // full traces read to resolve span.unpaired
 }
 
-var defaultBounds = bounds{groups: errorcount.MaxGroups, messages: 200, listed: 300, traced: 500, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200,
+var defaultBounds = bounds{groups: errorcount.MaxGroups, messages: 200, listed: 300, traced: 500, drawn: 250_000, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200,
 	joinedTraces: 50_000, joinedSpans: 500_000, joinedOfTrace: 20_000, scannedRecords: 1_000_000, tallied: errorcount.MaxTallied}
 
 // finder is the state of a running request.
@@ -170,6 +173,9 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	f.out = Answer{Start: f.Start.UnixMilli(), End: f.End.UnixMilli(), Step: f.step().Seconds(), BeforeStart: f.Start.Add(-f.Before).UnixMilli()}
 	req := errorcount.Request{Where: f.narrowed(f.ownErrors()), Start: uint64(f.Start.UnixNano()), End: uint64(f.End.UnixNano()),
 		Step: f.step(), Stacks: f.Stacks, Groups: f.groups, Messages: f.messages, Listed: f.listed, Group: f.Group, Apart: f.Apart.Condition}
+	if f.Echoes {
+		req.BlocksBelow = 2 * searchedSpans // a search takes a sample of more
+	}
 	c, err := f.countLargest(ctx, req)
 	if err != nil {
 		return nil, err
@@ -187,7 +193,18 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	if f.wantsErrors() {
 		f.reportHandled(j.counted.handled.Answer())
 	}
-	if err := f.classify(ctx, groups, counted); err != nil {
+	// The first round of traces takes all groups, so it need not wait for their states.
+	var t *tracer
+	together, ofBoth := errgroup.WithContext(ctx)
+	if f.Echoes {
+		t = f.newTracer(counted)
+		together.Go(func() error {
+			t.trace(ofBoth, groups, 1)
+			return nil
+		})
+	}
+	together.Go(func() error { return f.classify(ofBoth, groups, counted) })
+	if err := together.Wait(); err != nil {
 		return nil, err
 	}
 	for _, g := range groups {
@@ -198,7 +215,9 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	f.out.Groups = groups
 	if f.Echoes {
 		f.quoteLoggedLines(ctx)
-		if err := f.findEchoes(ctx, counted.Known); err != nil {
+		t.trace(ctx, groups, echoRounds-1)
+		t.setEchoes()
+		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
 	}

@@ -23,8 +23,9 @@ type fixture struct {
 	spans uint64
 }
 
-func newLab(t testing.TB) *fixture {
-	l := lab.New(t)
+func newLab(t testing.TB) *fixture { return fixtureOf(lab.New(t)) }
+
+func fixtureOf(l *lab.Lab) *fixture {
 	return &fixture{Lab: l, via: l.Querier, start: time.Now().Add(-time.Hour).Truncate(time.Second)}
 }
 

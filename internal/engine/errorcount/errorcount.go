@@ -28,7 +28,7 @@
 //   - The user is namespace-restricted, the query names several tenants, or the query is sharded without a lead.
 //
 // Counting looks at single spans, and at the refused request above an INTERNAL one. The frontend finds propagated
-// errors afterwards, in a sample of whole traces.
+// errors afterwards, in a sample of whole traces. Answer.Blocks lets it take that from few blocks of a bucket.
 package errorcount
 
 import (
@@ -84,6 +84,8 @@ type Request struct {
 	Reserved []string `cbor:",omitempty"`
 	// Tally, if not nil, asks for Answer.Tally.
 	Tally *TallyRequest `cbor:",omitempty"`
+	// BlocksBelow asks for Answer.Blocks, if they lie in a bucket and have fewer spans than this together.
+	BlocksBelow int64 `cbor:",omitempty"`
 	// Listed limits the groups of the answer. If Group is not empty, only the group with that ID is listed.
 	Listed int
 	Group  string
@@ -148,6 +150,8 @@ type Answer struct {
 	LackedPlaces bool `cbor:",omitempty"`
 	// Tally is nil unless the request has asked for it.
 	Tally *Tally `cbor:",omitempty"`
+	// Blocks says where the errors are, for a caller that will read a sample of their traces. It may lack any block.
+	Blocks []BlockErrors `cbor:",omitempty"`
 	// Stopped names the limit that ended the counting, if any. Errors before CountedFrom are then missing.
 	Stopped     string
 	CountedFrom int64

@@ -35,6 +35,7 @@ func (t *Table) Part() *Answer {
 	a := t.out
 	a.Part = &Part{HasReserved: len(t.req.Reserved) > 0}
 	a.Tally = t.tallier.tally()
+	a.Blocks = t.blockErrors()
 	for id, g := range t.groups {
 		g.Where, g.Example = g.Kind.Where(), g.newest.shown(t.req.Stacks)
 		own := PartGroup{Group: g, Start: g.newest.start, AllShares: !g.lacksShares}
@@ -133,6 +134,7 @@ func Merge(req *Request, shards []*Answer) (*Answer, error) {
 	for n, a := range shards {
 		m.out.Spans, m.out.Extra, m.out.Ungrouped = m.out.Spans+a.Spans, m.out.Extra+a.Extra, m.out.Ungrouped+a.Ungrouped
 		m.out.Stopped, m.out.CountedFrom = cmp.Or(m.out.Stopped, a.Stopped), max(m.out.CountedFrom, a.CountedFrom)
+		m.out.Blocks = append(m.out.Blocks, a.Blocks...)
 		if n == 0 {
 			m.out.Grouping = a.Grouping
 		} else if a.Grouping != m.out.Grouping {

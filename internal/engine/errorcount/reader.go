@@ -132,7 +132,7 @@ func (r *Reader) Reads(ctx context.Context, b storage.Batch) []storage.Field {
 	if err != nil || r.filter.Excludes(ctx, b) { // Read returns the error
 		return nil
 	}
-	return append(r.filter.ReadsIn(b), detailFields(rules)...)
+	return slices.Concat(r.filter.ReadsIn(b), detailFields(rules), calleeDetailFields)
 }
 
 // Bytes estimates how much Read reads of a batch.

@@ -23,6 +23,9 @@ type Table struct {
 	places    int               // for further groups that are not reserved
 	tallier   *tallier          // may be nil
 	out       Answer
+
+	blocks     []blockCounts
+	blockBytes int64
 }
 
 // NewTable returns an empty table for a request that has passed its Check.
@@ -45,8 +48,9 @@ func (t *Table) Spans() int { return t.out.Spans }
 
 // Bytes estimates the memory of the table. It grows with the groups, which are limited.
 func (t *Table) Bytes() (n int64) {
+	n = t.blockBytes
 	if t.tallier != nil {
-		n = tallyBytes * int64(len(t.tallier.kinds))
+		n += tallyBytes * int64(len(t.tallier.kinds))
 	}
 	for _, g := range t.groups {
 		shares := cap(g.Services) + cap(g.Operations) + cap(g.Versions)
@@ -56,7 +60,10 @@ func (t *Table) Bytes() (n int64) {
 }
 
 // Add adds the errors of a list that are in the time range of the request.
-func (t *Table) Add(l *List) {
+func (t *Table) Add(l *List) { t.add(l, nil) }
+
+// add also counts the errors in byGroup, unless that is nil.
+func (t *Table) add(l *List, byGroup map[*Group]int) {
 	byCell := make([]Share, len(l.cells))
 	for i, start := range l.starts {
 		if start >= t.req.Start && start < t.req.End {
@@ -93,6 +100,9 @@ func (t *Table) Add(l *List) {
 			continue
 		}
 		groupOf[n] = g
+		if byGroup != nil {
+			byGroup[g] += byKind[n].Count
+		}
 		g.offer(k.newest)
 		g.Code = max(g.Code, k.Code) // the kinds of a group may differ in it, and their order must not matter
 	}
@@ -194,6 +204,7 @@ func (t *Table) Answer() *Answer {
 	t.fold()
 	a := t.out
 	a.Tally = t.tallier.tally()
+	a.Blocks = t.blockErrors()
 	a.list(t.req, t.groups)
 	for _, g := range a.Groups {
 		g.Where, g.Example = g.Kind.Where(), g.newest.shown(t.req.Stacks)
