@@ -327,3 +327,10 @@ func (f *Frontend) limitURL(h http.Handler) http.Handler {
 		h.ServeHTTP(w, r)
 	})
 }
+
+// Prefetch starts to read what every query of a tenant needs from the store, for a request that will query it later.
+func (f *Frontend) Prefetch(ctx context.Context, id tenant.ID) {
+	if f.opts.Prefetch != nil {
+		f.opts.Prefetch(ctx, id)
+	}
+}

@@ -36,6 +36,7 @@ type errorsAnswer struct {
 func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	out := &errorsAnswer{}
+	a.fe.Prefetch(r.Context(), t.Logs()) // for the logged exceptions
 	req, ofProbes, err := a.errorsRequest(r.Context(), t, v, &out.answer)
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ func (s *search) lookAhead(ahead *snapshot.Lookahead, unread []int32, n, covered
 		return unread[:n]
 	}
 	spans := math.Inf(1)
-	if isChosen := s.only != nil && len(s.only.Blocks) > 0; s.thinOut == nil && !isChosen {
+	if s.thinOut == nil && !hasChosenBlocks(s.only) {
 		growth := aheadMargin * float64(s.newest.limit-matches) / max(float64(matches), 0.5)
 		spans = float64(covered) * min(growth, maxGrowth)
 	}
@@ -55,7 +55,7 @@ func (s *search) needs(source int32) snapshot.Needs {
 	case f.floor.rulesOut(source):
 		return snapshot.Needs{}
 	case !f.floor.applies() && s.thinOut == nil && f.briefs == nil && !s.set.SkipsBatchesOf(source): // those skip batches
-		n.Columns = f.program.Reads
+		n.Columns = f.readsOf(source)
 	}
 	return n
 }

@@ -89,7 +89,11 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 	}
 	ahead, covered := set.NewLookahead(ctx), 0
 	defer ahead.Stop()
-	for width := 1; len(unread) > 0; {
+	width := 1
+	if hasChosenBlocks(s.only) {
+		width = len(unread)
+	}
+	for len(unread) > 0 {
 		// A trace with a match in an unread source starts no later than the newest fragment there.
 		// One that starts together with the last answer could still come before it by its ID.
 		if !s.newest.wants(set.Sources[unread[0]].Bounds.MaxTraceStart) {
@@ -157,7 +161,7 @@ func (s *search) sources(ctx context.Context, within storage.TimeRange) (list []
 	} else {
 		list, err = s.set.ToSearch(ctx, within)
 	}
-	if len(only.Blocks) > 0 {
+	if hasChosenBlocks(only) {
 		s.inRange = s.set.SampleAs(list, only.Blocks)
 	} else {
 		s.inRange = s.set.Sample(list, only.MaxSpans)
@@ -310,6 +314,7 @@ func (s *search) verify(ctx context.Context, list []split.Trace) error {
 		if err != nil {
 			return err
 		}
+		now = slices.DeleteFunc(now, s.leavesChosenBlocks)
 		asked := len(now)
 		now, err = s.finder.verify(ctx, now)
 		s.rejected += asked - len(now)

@@ -85,6 +85,7 @@ func (w *waves) startPrefetch(ctx context.Context) {
 		batches[n] = w.found[n].Spans
 		isDone[n] = !w.found[n].hasMore()
 	}
+	reads := w.readsOf(w.view.Source)
 	w.prefetch = snapshot.NewPrefetch(batches, func(ctx context.Context, n int) []storage.Field {
 		switch {
 		case isDone[n]:
@@ -92,7 +93,7 @@ func (w *waves) startPrefetch(ctx context.Context) {
 		case w.briefs.cover(w.view):
 			return w.briefs.reads(ctx, w.view, batches[n])
 		}
-		return w.program.Reads(ctx, batches[n])
+		return reads(ctx, batches[n])
 	}).Start(ctx)
 }
 
