@@ -93,12 +93,7 @@ func (t *tracer) trace(parent context.Context, groups []*Group, rounds int) {
 	defer cancel()
 	defer func(began time.Time) { t.took += time.Since(began) }(time.Now())
 	for end := t.rounds + rounds; t.rounds < end && !t.failed; t.rounds++ {
-		open := map[string]*Group{}
-		for _, g := range groups {
-			if !t.exhausted[g.ID] && !t.hasVotes(g, enoughTraced) && (t.rounds == 0 || len(open) < groupsOfRound) {
-				open[g.ID] = g
-			}
-		}
+		open := t.nextGroups(groups)
 		if len(open) == 0 {
 			return
 		}
@@ -108,6 +103,25 @@ func (t *tracer) trace(parent context.Context, groups []*Group, rounds int) {
 			t.exhausted[id] = all
 		}
 	}
+}
+
+// nextGroups returns the groups of the next round. From the third round on, those that would stay untraced come first.
+func (t *tracer) nextGroups(groups []*Group) map[string]*Group {
+	open := map[string]*Group{}
+	addBelow := func(least int) {
+		for _, g := range groups {
+			if !t.exhausted[g.ID] && !t.hasVotes(g, least) && (t.rounds == 0 || len(open) < groupsOfRound) {
+				open[g.ID] = g
+			}
+		}
+	}
+	if t.rounds >= 2 {
+		addBelow(minTraced)
+	}
+	if len(open) == 0 {
+		addBelow(enoughTraced)
+	}
+	return open
 }
 
 // setEchoes sets EchoOf in the groups of the answer.
