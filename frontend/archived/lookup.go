@@ -60,6 +60,9 @@ func (s *Service) addCopies(ctx context.Context, t tenant.ID, ids []trace.ID, ou
 			continue
 		}
 		c.NoRecords = false // the companion may have only an archive, which queriers do not know
+		if !t.IsLogs() {
+			s.o.Store.Prefetch(t.Logs())
+		}
 		whole, err := s.o.Store.WithCopy(ctx, t, ids[i], out[i])
 		if s.count("read", err); err != nil {
 			failed = err

@@ -155,6 +155,7 @@ func TestTenantWithoutRecordsIsAskedOnce(t *testing.T) {
 		time.Sleep(time.Minute)
 		expect("the lookup that finds out", "a", 2, false)
 		expect("without records", "a", 1, false)
+		expect("the first lookup of another tenant", "b", 2, false)
 		expect("several tenants without records", "a|b", 1, false)
 		manifests, err := manifest.Open(l.Blocks.Store(), manifest.Options{Cluster: "test"})
 		if err != nil {

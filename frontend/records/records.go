@@ -49,16 +49,16 @@ func With(ctx context.Context) context.Context {
 // lookups looks up traces with their records.
 type lookups struct {
 	next call.Runner
-	// withRecords has the tenants that may have had records at their last lookup. It only decides in which order
+	// withoutRecords has the tenants that had no records when a trace was last found. It only decides in which order
 	// spans and records are read.
-	withRecords sync.Map
+	withoutRecords sync.Map
 }
 
 // lookUp reads spans and records side by side, so that a trace without records takes no longer. For a tenant that
 // had no records, it reads the spans first, and their answer says whether that is still so.
 func (l *lookups) lookUp(ctx context.Context, c call.Call) (any, error) {
 	var pending *reading
-	if _, ok := l.withRecords.Load(c.Tenant); ok {
+	if slices.ContainsFunc(c.Tenant.Each(), l.mayHaveRecords) {
 		pending = startReading(ctx, l.next, c)
 		defer pending.close()
 	}
@@ -71,15 +71,13 @@ func (l *lookups) lookUp(ctx context.Context, c call.Call) (any, error) {
 		return answer, err
 	}
 	found := answer.(*traces)
-	if found.Completeness.NoRecords {
-		l.withRecords.Delete(c.Tenant)
-		return found, nil
-	}
 	if !slices.ContainsFunc(found.List, func(t *trace.Trace) bool { return t != nil }) { // records alone make no trace
 		return found, nil
 	}
+	if l.remember(c.Tenant, found.Completeness.NoRecords); found.Completeness.NoRecords {
+		return found, nil
+	}
 	if pending == nil {
-		l.markHasRecords(c.Tenant)
 		pending = startReading(ctx, l.next, c)
 		defer pending.close()
 	}
@@ -98,10 +96,20 @@ func (l *lookups) lookUp(ctx context.Context, c call.Call) (any, error) {
 	return found, nil
 }
 
-// markHasRecords stores that a tenant has records. Combinations of tenants are left out, because their number has no bound.
-func (l *lookups) markHasRecords(id tenant.ID) {
-	if len(id.Each()) == 1 {
-		l.withRecords.Store(id, true)
+func (l *lookups) mayHaveRecords(id tenant.ID) bool {
+	_, none := l.withoutRecords.Load(id)
+	return !none
+}
+
+// remember stores what a lookup that found a trace has shown. One of several tenants may not exist, and the number of
+// such names has no bound, so only single tenants are added.
+func (l *lookups) remember(id tenant.ID, noRecords bool) {
+	switch {
+	case id.Many():
+	case noRecords:
+		l.withoutRecords.Store(id, true)
+	default:
+		l.withoutRecords.Delete(id)
 	}
 }
 

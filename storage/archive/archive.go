@@ -15,6 +15,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend"
@@ -139,38 +141,55 @@ func (s *Store) Has(ctx context.Context, t tenant.ID, ids []trace.ID, patient bo
 
 // Entry returns the entry of a trace, or nil if the trace is not archived or is deleted.
 func (s *Store) Entry(ctx context.Context, t tenant.ID, id trace.ID) (*Entry, error) {
-	e, _, err := s.visibleEntry(ctx, t, id, 0)
-	return e, err
+	e, err := s.listedEntry(ctx, t, id, 0)
+	if e == nil {
+		return nil, err
+	}
+	if d, err := s.unlessDeleted(ctx, t, e); d == nil {
+		return nil, err
+	}
+	return new(*e), nil
 }
 
-func (s *Store) visibleEntry(ctx context.Context, t tenant.ID, id trace.ID, maxAge time.Duration) (*Entry, *deletions, error) {
+// listedEntry returns the entry of a trace, which may be deleted, or nil.
+func (s *Store) listedEntry(ctx context.Context, t tenant.ID, id trace.ID, maxAge time.Duration) (*Entry, error) {
 	x, err := s.cachedIndex(ctx, t, maxAge)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	e := x.entry(id.String())
-	if e == nil {
-		return nil, nil, nil
-	}
+	return x.entry(id.String()), nil
+}
+
+// unlessDeleted returns the tenant's deletions, or nil if they hide an entry.
+func (s *Store) unlessDeleted(ctx context.Context, t tenant.ID, e *Entry) (*deletions, error) {
 	d, err := s.deletions(ctx, t)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if hidden, err := d.hides(ctx, e); hidden {
-		return nil, nil, err
+		return nil, err
 	}
-	return new(*e), d, nil
+	return d, nil
 }
 
 // Read returns an archived trace as OTLP TracesData, and the redactions that it has applied. It returns nil
 // if the trace is not archived or is deleted. The bytes are charged to the memory account of ctx.
 func (s *Store) Read(ctx context.Context, t tenant.ID, id trace.ID) ([]byte, redaction.List, error) {
 	for maxAge, missing := cacheAge, ""; ; maxAge = 0 {
-		e, d, err := s.visibleEntry(ctx, t, id, maxAge)
+		e, err := s.listedEntry(ctx, t, id, maxAge)
 		if e == nil {
 			return nil, nil, err
 		}
+		var d *deletions
+		var check errgroup.Group // both wait for the store
+		check.Go(func() (err error) {
+			d, err = s.unlessDeleted(ctx, t, e)
+			return err
+		})
 		data, err := s.readObject(ctx, t, e)
+		if failed := check.Wait(); d == nil {
+			return nil, nil, failed
+		}
 		if errors.Is(err, backend.ErrNotFound) && e.Object != missing { // the object may have been replaced
 			missing = e.Object
 			continue
