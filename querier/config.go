@@ -10,8 +10,8 @@ import (
 
 // Config is the configuration of a Querier.
 type Config struct {
-	// Concurrency is how many blocks a query reads at the same time. A lookup by ID in a bucket asks up to four
-	// times as many.
+	// Concurrency is how many blocks a query reads at the same time. In a bucket, up to 16 small blocks count
+	// as one, and a lookup by ID asks up to four times as many.
 	Concurrency int `yaml:"concurrency" min:"1" max:"1024"`
 	// Horizon has no effect. All spans of a trace are joined, however long it paused.
 	Horizon time.Duration `yaml:"horizon" min:"1s"`

@@ -11,7 +11,7 @@ import (
 // TestDuplicatesTableOfTheCompactor counts duplicated spans with cold queriers. With the compactor's table
 // the answer must be the same and need fewer reads.
 func TestDuplicatesTableOfTheCompactor(t *testing.T) {
-	store := remoteTraces(t, 4)
+	store := remoteTraces(t, farMinutes, 4)
 	for _, o := range store.files {
 		o.local, o.read = true, nil
 	}

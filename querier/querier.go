@@ -67,6 +67,7 @@ func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {
 		Recent: recent, Blocks: blocks, Limits: o.Limits, Derived: o.Derived, Memory: o.Memory, Compute: o.Compute, Idle: o.Idle, Rules: rules,
 		Cache:       cache.New(int64(cfg.CountsCacheBytes)+int64(memory.Fit(indexCacheBytes)), o.Registerer),
 		Report:      snapshot.NewReporter(o.Logger, o.Registerer),
+		Interactive: true,
 		Concurrency: cfg.Concurrency, MaxReadBytes: cfg.MaxReadBytes, MaxMemoryBytes: cfg.MaxMemoryBytes,
 		// A query with very many series must not evict what other queries need.
 		MaxPartialBytes: int64(cfg.CountsCacheBytes) / 4,

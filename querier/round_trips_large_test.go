@@ -26,7 +26,7 @@ func TestRoundTripsOfLargeBlocks(t *testing.T) {
 	effort.Require(t, effort.Full)
 	const few, many = 2, 60
 	inSimulatedTime(t, func(t *testing.T) {
-		small, large, questions := remoteTraces(t, few), remoteTraces(t, many), farQuestions(t)
+		small, large, questions := remoteTraces(t, farMinutes, few), remoteTraces(t, farMinutes, many), farQuestions(t)
 		for _, name := range slices.Sorted(maps.Keys(questions)) {
 			for _, reader := range []*redact.Reader{nil, redact.Parse("team")} {
 				ctx := redact.NewContext(t.Context(), reader)
@@ -46,14 +46,20 @@ func TestRoundTripsOfLargeBlocks(t *testing.T) {
 
 type farQuestion func(context.Context, *querier.Querier) (found int, c storage.Completeness)
 
+// coldWaits counts the round trips of a question. Every block counts as a large one.
 func coldWaits(ctx context.Context, t *testing.T, store *memoryBlocks, ask farQuestion) int {
+	return coldWaitsAs(ctx, t, store, store, ask)
+}
+
+// coldWaitsAs is coldWaits for a querier that sees the store as some blocks.
+func coldWaitsAs(ctx context.Context, t *testing.T, store *memoryBlocks, as querier.Blocks, ask farQuestion) int {
 	var err error
 	if store.cache, err = block.NewCache(64<<20, nil); err != nil {
 		t.Fatal(err)
 	}
 	defer store.cache.Close()
 	began := time.Now()
-	if found, c := ask(ctx, newQuerier(sets(nil), store)); found == 0 || len(c.Failed) > 0 {
+	if found, c := ask(ctx, newQuerier(sets(nil), as)); found == 0 || len(c.Failed) > 0 {
 		t.Fatal(found, c)
 	}
 	return int(time.Since(began) / away)
@@ -63,11 +69,11 @@ const farMinutes = 8
 
 // remoteTraces returns blocks of one minute each that the compactor has indexed. A third of the traces
 // continue in the next block, some with a duplicate span.
-func remoteTraces(t *testing.T, groups int) *memoryBlocks {
+func remoteTraces(t *testing.T, minutes, groups int) *memoryBlocks {
 	const traces, spansOfTrace = 240, 5
 	rng, store := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 	var late []*oSpan
-	for n := range farMinutes {
+	for n := range minutes {
 		spans := late
 		late = nil
 		for i := range traces * spansOfTrace {

@@ -30,6 +30,10 @@ var intendedBreaks = map[string]string{
 	"key querier.names_lookback":               "a service is listed as long as it has stored spans",
 	"key frontend.zipkin_cors_allowed_origins": "the pages of other sites can no longer read all traces",
 
+	"key storage.s3.max_connections":           "a query over hundreds of blocks requests them all at once",
+	"key storage.azure.client.max_connections": "a query over hundreds of blocks requests them all at once",
+	"key storage.gcs.client.max_connections":   "a query over hundreds of blocks requests them all at once",
+
 	"key limits.metrics.weighted":               "an SLO behind a sampler no longer pages although it is met",
 	"metric clew_remote_write_unweighted_spans": "weights count by default, so there is nothing to warn of",
 	"metric clew_ruler_unweighted_rules":        "weights count by default, so there is nothing to warn of",

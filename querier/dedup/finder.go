@@ -11,18 +11,13 @@ package dedup
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
-	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
-	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 )
 
 // Finder finds the duplicates among some sources of a snapshot.
@@ -91,24 +86,13 @@ func (f *Finder) Find(ctx context.Context, sources []int32) error {
 		}
 		f.parts = newPartsByStart(parts)
 	}
-	var todo []*snapshot.Part
-	var unknown [][]*snapshot.Part
+	var unknown []pair
 	for _, i := range sources {
 		for _, p := range f.s.PartsOf(i) {
-			if others := f.addKnown(p); len(others) > 0 {
-				todo, unknown = append(todo, p), append(unknown, others)
-			}
+			unknown = f.addKnown(p, unknown)
 		}
 	}
-	if err := f.prefetchStarts(ctx, todo, unknown); err != nil {
-		return err
-	}
-	for k, p := range todo {
-		if err := f.compare(ctx, p, unknown[k], nil, f.add); err != nil {
-			return err
-		}
-	}
-	return nil
+	return f.compare(ctx, unknown, nil, f.add)
 }
 
 // FindOutdated adds the outdated rows of some sources to Differing.
@@ -129,10 +113,10 @@ func (f *Finder) FindOutdated(ctx context.Context, sources []int32) error {
 	return nil
 }
 
-// addKnown adds the results that exist for a part. It returns the parts that it must be compared with.
-func (f *Finder) addKnown(p *snapshot.Part) (unknown []*snapshot.Part) {
+// addKnown adds the results that exist for a part. It appends to unknown the pairs that must be compared.
+func (f *Finder) addKnown(p *snapshot.Part, unknown []pair) []pair {
 	if f.compared[p] {
-		return nil
+		return unknown
 	}
 	f.compared[p] = true
 	for _, o := range f.parts.near(p.Starts) {
@@ -150,7 +134,7 @@ func (f *Finder) addKnown(p *snapshot.Part) (unknown []*snapshot.Part) {
 		if ok {
 			f.add(Found{later, earlier, c})
 		} else {
-			unknown = append(unknown, o)
+			unknown = append(unknown, pair{own: p, other: o})
 		}
 	}
 	return unknown
@@ -186,7 +170,7 @@ func (f *Finder) InTraces(ctx context.Context, p *snapshot.Part, wanted map[uint
 		}
 	}
 	add(Found{p, p, f.s.Outdated(p.Source)})
-	var unknown []*snapshot.Part
+	var unknown []pair
 	for _, i := range f.s.All() {
 		for _, o := range f.s.PartsOf(i) {
 			if !f.mayShare(p, o) {
@@ -196,13 +180,11 @@ func (f *Finder) InTraces(ctx context.Context, p *snapshot.Part, wanted map[uint
 			if c, ok := f.known(earlier.Key, later.Key, f.asStored(p.Source, o.Source)); ok {
 				add(Found{later, earlier, c})
 			} else {
-				unknown = append(unknown, o)
+				unknown = append(unknown, pair{own: p, other: o})
 			}
 		}
 	}
-	if len(unknown) > 0 {
-		err = f.compare(ctx, p, unknown, wanted, add)
-	}
+	err = f.compare(ctx, unknown, wanted, add)
 	return out, err
 }
 
@@ -216,152 +198,4 @@ func inOrder(a, b *snapshot.Part) (earlier, later *snapshot.Part) {
 		return a, b
 	}
 	return b, a
-}
-
-// compare compares a part with others, and calls yield for each pair that could be read. If wanted
-// is not nil it compares only those traces, and caches nothing. Otherwise it compares those of the query's shard.
-func (f *Finder) compare(ctx context.Context, p *snapshot.Part, others []*snapshot.Part, wanted map[uint64]bool, yield func(Found)) error {
-	s, shard := f.s, storage.Shard{}
-	if wanted == nil {
-		shard = s.Shard
-	}
-	others = slices.DeleteFunc(others, func(o *snapshot.Part) bool { return s.Sources[o.Source].Failed })
-	if s.Sources[p.Source].Failed || len(others) == 0 {
-		return nil
-	}
-	var own *duplicates.Hashes
-	err := s.ReadOne(ctx, p.Source, func(ctx context.Context, src storage.Source) (err error) {
-		own, err = f.hashesOf(ctx, p, src)
-		return err
-	})
-	if err != nil || own == nil {
-		return err
-	}
-	sources, shared := make([]int32, len(others)), make([][]duplicates.Shared, len(others))
-	for k, o := range others {
-		sources[k] = o.Source
-	}
-	err = s.Read(ctx, sources, func(ctx context.Context, k int, src storage.Source) error {
-		theirs, err := f.hashesOf(ctx, others[k], src)
-		if err != nil {
-			return err
-		}
-		earlier, later := own, theirs
-		if p.Compare(others[k].Key) > 0 {
-			earlier, later = theirs, own
-		}
-		shared[k] = slices.DeleteFunc(earlier.In(later), func(t duplicates.Shared) bool { return wanted != nil && !wanted[later.List[t.Later]] })
-		return nil
-	})
-	for k := 0; k < len(others) && err == nil; k++ {
-		if s.Sources[sources[k]].Failed || s.Sources[p.Source].Failed {
-			continue
-		}
-		earlier, later := inOrder(p, others[k])
-		var found *duplicates.Copies
-		var ok bool
-		if found, ok, err = f.compareSpans(ctx, earlier, later, shared[k], shard); ok {
-			switch yield(Found{later, earlier, found}); {
-			case wanted != nil:
-			case len(shared[k]) == 0: // that holds for all shards
-				f.index.Put(earlier.Key, later.Key, nil)
-			default:
-				f.indexFor(later).Put(earlier.Key, later.Key, found)
-			}
-		}
-	}
-	return err
-}
-
-// hashesOf returns the hashes of all traces of a part, including those outside the query's shard,
-// because they are cached for other queries.
-func (f *Finder) hashesOf(ctx context.Context, p *snapshot.Part, src storage.Source) (*duplicates.Hashes, error) {
-	return f.index.Hashes(ctx, p.Key, func(ctx context.Context) ([]uint64, error) {
-		if p.Live() {
-			t, err := f.s.Opened(p.Source).Batches[p.Batch].Traces(ctx)
-			if err != nil {
-				return nil, err
-			}
-			return duplicates.AppendHashes(make([]uint64, 0, len(t.IDs)), t), nil
-		}
-		ids, _, err := src.(*block.Part).TraceIDs(ctx)
-		hashes := make([]uint64, len(ids))
-		for i := range ids {
-			hashes[i] = traceindex.Hash(&ids[i])
-		}
-		return hashes, err
-	})
-}
-
-// compareSpans compares the spans of traces that two parts share. ok is false if one of them failed.
-func (f *Finder) compareSpans(ctx context.Context, earlier, later *snapshot.Part, shared []duplicates.Shared, shard storage.Shard) (found *duplicates.Copies, ok bool, err error) {
-	if len(shared) == 0 {
-		return nil, true, nil
-	}
-	ctx, done := memory.Step(ctx)
-	defer done()
-	defer f.s.DoneWith(ctx, earlier.Source, later.Source)
-	if shared, err = f.inOwnRowGroups(ctx, later, shared); err != nil || len(shared) == 0 {
-		return nil, err == nil && !f.s.Sources[later.Source].Failed, err
-	}
-	c := duplicates.Comparison{Index: f.index, MaxSpans: f.s.MaxTraceSpans(), Shard: shard}
-	if c.Earlier, err = f.open(ctx, earlier); c.Earlier == nil {
-		return nil, false, err
-	}
-	if c.Later, err = f.open(ctx, later); c.Later == nil {
-		return nil, false, err
-	}
-	step, cancel := memory.WithHalfTheTime(ctx)
-	defer cancel()
-	if found, err = c.Run(step, shared); err != nil {
-		failed := later
-		if side := new(duplicates.SideError); errors.As(err, &side) && !side.Later {
-			failed = earlier
-		}
-		return nil, false, f.s.HandleError(ctx, step, failed.Source, err)
-	}
-	return found, true, nil
-}
-
-// open opens a part for comparing. It returns nil if the source fails.
-func (f *Finder) open(ctx context.Context, p *snapshot.Part) (spans *duplicates.Spans, err error) {
-	err = f.s.ReadOne(ctx, p.Source, func(ctx context.Context, src storage.Source) (err error) {
-		var batches []storage.Batch
-		if p.Live() {
-			batches = []storage.Batch{identified(f.s.Opened(p.Source).Batches[p.Batch], src)}
-		} else if batches, err = src.(storage.Scanner).Batches(ctx); err != nil { // of all shards
-			return err
-		}
-		opened, err := duplicates.Open(ctx, p.Key, f.redacted(p.Source, batches))
-		if err == nil {
-			spans, opened.LastStart = opened, p.Starts.To
-		}
-		return err
-	})
-	return spans, err
-}
-
-// prefetchStarts opens the remote blocks that must be compared with other blocks, all at the same
-// time, and prefetches their start times. The comparisons then run one after the other.
-func (f *Finder) prefetchStarts(ctx context.Context, parts []*snapshot.Part, others [][]*snapshot.Part) error {
-	var blocks []int32
-	for k, p := range parts {
-		for _, o := range others[k] {
-			if !p.Live() && !o.Live() {
-				blocks = append(blocks, p.Source, o.Source)
-			}
-		}
-	}
-	slices.Sort(blocks)
-	blocks = slices.Compact(blocks)
-	return f.s.Read(ctx, blocks, func(ctx context.Context, k int, src storage.Source) error {
-		if src.(*block.Part).Block().Local() {
-			return nil
-		}
-		o, err := f.s.Open(ctx, blocks[k])
-		if err == nil {
-			snapshot.NewPrefetch(o.Batches, func(context.Context, int) []storage.Field { return []storage.Field{{Of: storage.OfStart}} }).Start(ctx)
-		}
-		return err
-	})
 }

@@ -56,7 +56,7 @@ func Calls(ctx context.Context, s *view.Set, req callsample.Request) (*callsampl
 		return nil
 	}
 	j.BeforeRound = enough
-	j.SummaryKind = CallsSummary.Kind
+	j.SummaryOf = CallsSummary
 	j.Summary = func(ctx context.Context, v view.View) *Partial[callsFork] {
 		own := j.Empty.Fork()
 		summary, ok := v.Stored(ctx, CallsSummary)

@@ -71,6 +71,7 @@ func Errors(ctx context.Context, s *view.Set, req *errorcount.Request, reader *e
 		j.Partials = q
 	}
 	if reader.ReadsSummaries() {
+		j.SummaryOf = ErrorsSummary
 		j.Summary = func(ctx context.Context, v view.View) *Partial[*errorFork] {
 			return q.fromSummary(ctx, v, j.Partials != nil)
 		}

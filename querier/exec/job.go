@@ -1,16 +1,14 @@
 // Package exec executes the queries that aggregate all spans of a time range: TraceQL metrics,
 // compare(), tag names and values, and the rollups of package rollup.
 //
-// A Job takes its sources in rounds of querier.concurrency. In each round it has the views
+// A Job takes its sources in rounds (snapshot.Snapshot.Rounds). In each round it has the views
 // prepared, asks the planner for a method for each, and reads them concurrently. Meanwhile it
 // requests what later rounds need from the store. Afterwards it joins the split traces. If a source
 // fails on which others relied, it starts again without it, if there is time for that.
 package exec
 
 import (
-	"cmp"
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -22,7 +20,6 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/crossblock/corrections"
 )
 
 // Aggregator accumulates the result of a query. One goroutine at a time uses it.
@@ -59,8 +56,8 @@ type Job[A Aggregator[A]] struct {
 	// Summary, if not nil, returns what a view's summary contributes, with the view's weight. If it returns nil, the
 	// view is scanned.
 	Summary func(ctx context.Context, v view.View) *Partial[A]
-	// SummaryKind, if set, is the kind that Summary reads. It must be set for one that small blocks lack.
-	SummaryKind corrections.Kind
+	// SummaryOf is what Summary reads.
+	SummaryOf view.Summary
 	// Pushdown, if not nil, has several batches of a remote source evaluated with one request. If
 	// done is false it has added nothing, and Observe gets each batch.
 	Pushdown func(ctx context.Context, to A, batches []view.Batch) (done bool, err error)
@@ -191,10 +188,8 @@ func (j *Job[A]) mustRepeat(ctx context.Context) bool {
 func (j *Job[A]) rounds(ctx context.Context, left []int32) error {
 	ahead := j.Set.NewLookahead(ctx)
 	defer ahead.Stop()
-	if j.Summary == nil { // a summary needs nothing of its block
-		ahead.RequestHeaders(left, j.likelyNeeds)
-	}
-	for round := range slices.Chunk(left, j.Set.Concurrency) {
+	ahead.RequestHeaders(left, j.likelyNeeds)
+	for round := range j.Set.Rounds(ctx, left) {
 		left = left[len(round):]
 		if err := j.round(ctx, round, ahead, left); err != nil {
 			return err
@@ -272,7 +267,7 @@ func (j *Job[A]) round(ctx context.Context, sources []int32, ahead *snapshot.Loo
 }
 
 func (j *Job[A]) factsOf(v view.View) plan.Source {
-	summarized := j.Summary != nil && v.MayHave(cmp.Or(j.SummaryKind, corrections.Summaries))
+	summarized := j.Summary != nil && v.MayHave(j.SummaryOf.Kind)
 	return plan.Source{Rollups: v.Rollups(), Summary: summarized, Remote: v.Remote()}
 }
 
@@ -282,6 +277,8 @@ func (j *Job[A]) likelyNeeds(source int32) (n snapshot.Needs) {
 	switch method := plan.Build(j.Needs, []plan.Source{j.factsOf(v)}, j.Set.Rules).Methods[0]; {
 	case method == plan.Rollup && j.RollupNeeds != nil:
 		return j.RollupNeeds(v)
+	case method == plan.Summary:
+		return snapshot.Needs{Summary: v.SummaryAhead(j.SummaryOf)}
 	case method != plan.Scan:
 		return n
 	}

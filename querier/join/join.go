@@ -15,6 +15,9 @@ import (
 
 // Part is a batch that holds fragments to be joined. It is safe for concurrent use.
 type Part struct {
+	// ReadingBytes, if not 0, bounds the memory for reading all columns of the part. Set it before the part is joined.
+	ReadingBytes int64
+
 	batch, all   storage.Batch
 	traces       *storage.TraceRows
 	ids, parents storage.Column

@@ -7,18 +7,20 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// prefetchParts is the number of parts for which a column is prefetched at once. The columns of all parts
-// might exceed the query's prefetch budget.
-const prefetchParts = 64
+// Columns are prefetched for prefetchParts at once, and for more as long as they have less than prefetchBytes. The
+// columns of all parts might exceed the query's prefetch budget.
+const prefetchParts, prefetchBytes = 64, 8 << 20
 
 // eachPart calls read for each part in order, and prefetches the fields of remote parts.
 func (j *joined) eachPart(ctx context.Context, fields []storage.Field, read func(i int, b storage.Batch) error) error {
-	if len(j.parts) <= prefetchParts && fields != nil { // few parts: prefetch the query's other fields too
-		fields = slices.Concat(j.newHint(ctx), fields)
+	if fields != nil { // if there is room, prefetch the query's other fields too
+		if all := slices.Concat(j.newHint(ctx), fields); j.partsAhead(all) == len(j.parts) {
+			fields = all
+		}
 	}
-	prefetched := 0
+	prefetched, ahead := 0, j.partsAhead(fields)
 	for i, p := range j.parts {
-		for ; prefetched < min(i+prefetchParts, len(j.parts)); prefetched++ {
+		for ; prefetched < min(i+ahead, len(j.parts)); prefetched++ {
 			if b, ok := j.parts[prefetched].batch.(storage.Prefetcher); ok {
 				b.Prefetch(ctx, fields, false, func() bool { return true })
 			}
@@ -28,6 +30,23 @@ func (j *joined) eachPart(ctx context.Context, fields []storage.Field, read func
 		}
 	}
 	return nil
+}
+
+// partsAhead returns for how many parts some fields are prefetched at once.
+func (j *joined) partsAhead(fields []storage.Field) int {
+	if len(j.parts) <= prefetchParts {
+		return len(j.parts)
+	}
+	var bytes int64
+	for i, p := range j.parts {
+		for _, f := range fields {
+			bytes += p.batch.Bytes(f)
+		}
+		if bytes > prefetchBytes {
+			return max(i, prefetchParts)
+		}
+	}
+	return len(j.parts)
 }
 
 // newHint returns storage.FieldsOf, unless the previous call has returned the same. Prefetching all of them again

@@ -1,12 +1,14 @@
 package join
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
@@ -115,16 +117,24 @@ func (s *identified) want(fragments []Fragment) {
 }
 
 // identifiedAtOnce limits how many parts are read concurrently. A part in object storage needs memory for
-// a whole row group and its decoded pages.
+// a whole row group and its decoded pages. One of a small block counts as a fraction.
 const identifiedAtOnce, identifyingBytes = 8, 16 << 20
 
 func (s *identified) read(ctx context.Context) error {
 	var g errgroup.Group
-	g.SetLimit(memory.Of(ctx).AtOnce(identifiedAtOnce, identifyingBytes))
-	for i := range s.parts {
-		if p := &s.parts[i]; p.wanted {
-			g.Go(func() error { return p.read(ctx, s.joined.parts[i].all) })
+	room := semaphore.NewWeighted(int64(memory.Of(ctx).AtOnce(identifiedAtOnce, identifyingBytes)) * identifyingBytes)
+	for i, part := range s.joined.parts {
+		if !s.parts[i].wanted {
+			continue
 		}
+		bytes := min(cmp.Or(part.ReadingBytes, identifyingBytes), identifyingBytes)
+		if err := room.Acquire(ctx, bytes); err != nil {
+			return cmp.Or(g.Wait(), err)
+		}
+		g.Go(func() error {
+			defer room.Release(bytes)
+			return s.parts[i].read(ctx, part.all)
+		})
 	}
 	return g.Wait()
 }

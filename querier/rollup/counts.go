@@ -146,7 +146,9 @@ func (q *query) rollupNeeds(v view.View) snapshot.Needs {
 		resolution = &q.clipped
 	}
 	n := snapshot.RollupNeeds(q.req.Subject, resolution.View)
-	if len(q.req.Attributes) > 0 && !q.expectsResources(v) { // the index has the resources
+	if q.expectsResources(v) {
+		n.Summary = v.SummaryAhead(ResourcesSummary)
+	} else if len(q.req.Attributes) > 0 { // the index has the resources
 		n.AddScan()
 	}
 	return n

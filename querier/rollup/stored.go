@@ -93,7 +93,7 @@ func startStored[T any](ctx context.Context, q *query, list []T, of func(T) corr
 	var reading sync.WaitGroup
 	var missing []T
 	var err error
-	if atOnce := q.set.Concurrency; len(asked) > 0 {
+	if atOnce := q.set.SmallReadsAtOnce(ctx); len(asked) > 0 {
 		reading.Go(func() { missing, err = addStored(ctx, q, asked, atOnce) })
 	}
 	return func() ([]T, error) {

@@ -77,7 +77,7 @@ func (f *columnFinder) straddling(ctx context.Context, sources []int32, wanted f
 	if f.program.Returned() == nil {
 		return nil, nil
 	}
-	for round := range slices.Chunk(sources, f.set.Concurrency) {
+	for round := range f.set.Rounds(ctx, sources) {
 		f.freeMemory(ctx)
 		more, err := f.set.Straddling(ctx, round, f.program, wanted)
 		if err != nil {

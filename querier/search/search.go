@@ -192,7 +192,7 @@ func (s *search) nextRound(ctx context.Context, unread []int32, width int) int {
 	if s.thinOut != nil {
 		traceBytes += split.TraceBytes
 	}
-	most := s.set.AtOnceWith(ctx, unread[:min(len(unread), s.set.Concurrency)], traceBytes)
+	most := s.set.AtOnceWith(ctx, unread[:s.set.RoundOf(ctx, unread)], traceBytes)
 	for n, i := range unread[:most] {
 		if n >= width && sources[i].Bounds.MaxTraceStart < near {
 			return n

@@ -32,7 +32,7 @@ func (s *Snapshot) AtOnceWith(ctx context.Context, sources []int32, traceBytes i
 			largest = max(largest, int64(src.Bounds.Traces)*traceBytes+int64(src.Bounds.Spans)*indexSpanBytes)
 		}
 	}
-	most := min(len(sources), s.Concurrency)
+	most := s.mostAtOnce(ctx, sources)
 	return min(most, live+memory.Of(ctx).AtOnce(most, largest))
 }
 

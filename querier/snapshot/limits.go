@@ -32,6 +32,12 @@ func (s *Snapshot) MayRead() (bytes int64, key string) {
 	return int64(most) - s.BytesRead(), key
 }
 
+// isFarFromReadLimit reports whether the query can afford to read what it may not use.
+func (s *Snapshot) isFarFromReadLimit() bool {
+	left, _ := s.MayRead()
+	return left > 4*prefetchBytes
+}
+
 // CheckReadLimit returns an error if reading more bytes would exceed the query's limit. The first
 // exempt bytes do not count: a search has one allowance to find traces and another to read their
 // spans, so that it can always return what it found. It is safe for concurrent use.

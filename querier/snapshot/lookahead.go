@@ -21,6 +21,8 @@ type Needs struct {
 	Columns func(ctx context.Context, b storage.Batch) []storage.Field
 	// Batches is of how many batches at most the columns are requested. Zero means aheadBatches.
 	Batches int
+	// Summary, if not nil, reads an object that is stored beside the block into the cache.
+	Summary func(ctx context.Context)
 }
 
 // RollupNeeds returns what a view of a block's rollups needs.
@@ -105,7 +107,10 @@ func (l *Lookahead) Pass(sources []int32) {
 	}
 }
 
-func (l *Lookahead) window() int { return aheadPerRead * l.s.Concurrency }
+// window returns how many of some sources the query looks ahead at. That includes two rounds of small blocks.
+func (l *Lookahead) window(sources []int32) int {
+	return max(aheadPerRead*l.s.Concurrency, 2*l.s.RoundOf(l.ctx, sources))
+}
 
 // remote returns a source if it is a block in object storage, and otherwise nil.
 func (l *Lookahead) remote(i int32) *block.Part {
@@ -123,12 +128,6 @@ func (l *Lookahead) remote(i int32) *block.Part {
 	return part
 }
 
-// mayRead reports whether the query is so far from its read limit that it can afford a wrong guess.
-func (l *Lookahead) mayRead() bool {
-	left, _ := l.s.MayRead()
-	return left > 4*prefetchBytes
-}
-
 func (l *Lookahead) run(do func(context.Context)) {
 	if l.end == nil { // with a budget of its own, so that later blocks do not starve those that are being read
 		l.ctx, l.end = block.WithReadahead(l.ctx, prefetchBytes)
@@ -136,19 +135,24 @@ func (l *Lookahead) run(do func(context.Context)) {
 	block.Ahead(l.ctx, do)
 }
 
-// RequestHeaders requests the headers of the first sources, if even the last of them is unknown to this process. A query
-// calls it before it reads what decides whether it needs them.
+// RequestHeaders requests the headers and summaries of the first sources, if even the last of them is unknown to this
+// process. A query calls it before it reads what decides whether it needs them.
 func (l *Lookahead) RequestHeaders(sources []int32, needs func(source int32) Needs) {
-	if sources = sources[:min(len(sources), l.window())]; len(sources) == 0 {
+	if sources = sources[:min(len(sources), l.window(sources))]; len(sources) == 0 {
 		return
 	}
-	if last := l.remote(sources[len(sources)-1]); last == nil || !last.Block().LacksHeader() || !l.mayRead() {
+	last := sources[len(sources)-1]
+	if part := l.remote(last); part == nil || !part.Block().LacksHeader() || !l.s.isFarFromReadLimit() {
+		return
+	}
+	if n := needs(last); n.Sections == 0 && n.Summary == nil {
 		return
 	}
 	var list []*aheadBlock
 	for _, i := range sources {
 		if part := l.remote(i); part != nil && part.Block().LacksHeader() {
-			if n := needs(i); n.Sections != 0 {
+			n := needs(i)
+			if l.requestSummary(n); n.Sections != 0 {
 				list = append(list, &aheadBlock{Needs: n, part: part})
 			}
 		}
@@ -156,6 +160,12 @@ func (l *Lookahead) RequestHeaders(sources []int32, needs func(source int32) Nee
 	planHeaders(list)
 	for _, b := range list {
 		l.run(func(ctx context.Context) { _, _ = b.part.Block().Header(ctx) }) // the query meets an error itself
+	}
+}
+
+func (l *Lookahead) requestSummary(n Needs) {
+	if n.Summary != nil && memory.Of(l.ctx).Plentiful() {
+		l.run(n.Summary)
 	}
 }
 
@@ -173,7 +183,7 @@ func planHeaders(list []*aheadBlock) {
 // it has started on, or else their number. Call it again after Pass.
 func (l *Lookahead) Request(sources []int32, needs func(source int32) Needs) (first int) {
 	first = len(sources)
-	if l.isOff || !l.mayRead() {
+	if l.isOff || !l.s.isFarFromReadLimit() {
 		return first
 	}
 	if !l.isCold && l.s.usage.Requests() > 0 {
@@ -182,8 +192,9 @@ func (l *Lookahead) Request(sources []int32, needs func(source int32) Needs) (fi
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var list []*aheadBlock
-	for k, i := range sources[:min(len(sources), l.window())] {
-		if l.weight >= l.window() || l.isOff {
+	window := l.window(sources)
+	for k, i := range sources[:min(len(sources), window)] {
+		if l.weight >= window || l.isOff {
 			break
 		}
 		if l.blocks[i] != nil || l.idle[i] {
@@ -205,7 +216,9 @@ func (l *Lookahead) Request(sources []int32, needs func(source int32) Needs) (fi
 	}
 	planHeaders(list)
 	for _, b := range list {
-		l.run(func(ctx context.Context) { _ = l.request(ctx, b) }) // the query meets an error itself
+		if l.requestSummary(b.Needs); b.Sections != 0 || b.Columns != nil {
+			l.run(func(ctx context.Context) { _ = l.request(ctx, b) }) // the query meets an error itself
+		}
 	}
 	return first
 }
@@ -226,7 +239,7 @@ func (l *Lookahead) plan(i int32, needs func(source int32) Needs) *aheadBlock {
 	if !s.Shard.All() || !s.RowGroupsOf(i).All() || b.Sections == 0 && !l.isCold {
 		b.Columns = nil
 	}
-	if b.Sections == 0 && b.Columns == nil {
+	if b.Sections == 0 && b.Columns == nil && b.Summary == nil {
 		return nil
 	}
 	if b.Columns != nil {
@@ -284,7 +297,7 @@ func (s *Snapshot) ReadAhead(ctx context.Context, sources []int32, needs func(so
 	for from := 0; from < len(sources); {
 		to := len(sources)
 		if l.Request(sources[from:], needs); l.end != nil {
-			to = min(to, from+max(atOnce, l.window()/4))
+			to = min(to, from+max(atOnce, l.window(sources[from:])/4))
 		}
 		err := s.ReadN(ctx, sources[from:to], atOnce, func(ctx context.Context, k int, src storage.Source) error {
 			defer l.Pass(sources[from+k:][:1])

@@ -64,6 +64,9 @@ type Env struct {
 	// Derived returns the rules by which a tenant's spans are read. If it is nil, the context of each query must have them.
 	Derived func(tenant.ID) *derived.Rules
 
+	// Interactive means that somebody waits for the answers. See SavesRoundTrips.
+	Interactive bool
+
 	Concurrency     int           // querier.concurrency
 	MaxReadBytes    setting.Bytes // querier.max_read_bytes
 	MaxMemoryBytes  setting.Bytes // querier.max_memory_bytes

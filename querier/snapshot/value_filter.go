@@ -73,7 +73,7 @@ func (f *ValueFilter) Skip(ctx context.Context, unread []int32, n int) ([]int32,
 		}
 	}
 	lacks := make([]bool, len(blocks))
-	err := f.s.ReadN(ctx, blocks, checksPerRead*f.s.Concurrency, func(ctx context.Context, k int, src storage.Source) (err error) {
+	err := f.s.ReadN(ctx, blocks, max(checksPerRead*f.s.Concurrency, f.s.SmallReadsAtOnce(ctx)), func(ctx context.Context, k int, src storage.Source) (err error) {
 		lacks[k], err = f.check(ctx, src.(*block.Part))
 		return err
 	})

@@ -179,6 +179,9 @@ func (s *Set) StoredDays(ctx context.Context, sources []int32, q DayQuery) ([]*D
 		return nil, err
 	}
 	list = slices.DeleteFunc(list, func(d *Day) bool { return !d.offers(q.Needs) })
+	if len(list) > 0 && q.Subject == rollups.Operations && s.SavesRoundTrips() { // see compareAround
+		s.duplicates.PrefetchIndex(ctx)
+	}
 	s.readHeads(ctx, list)
 	list = slices.DeleteFunc(list, func(d *Day) bool { return d.head == nil || !d.head.Has(&q.View) })
 	inRange := storage.NewBitmap(len(s.Sources))

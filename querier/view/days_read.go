@@ -76,7 +76,7 @@ func (s *Set) compareAround(ctx context.Context, list []*Day) error {
 		starts := snapshot.StartsOf(&s.Sources[i].Bounds)
 		return inDays.Has(int(i)) || s.InManifest(i) && !slices.ContainsFunc(list, func(d *Day) bool { return d.Starts.Overlaps(starts) })
 	})
-	for round := range slices.Chunk(around, s.Concurrency) {
+	for round := range s.Rounds(ctx, around) {
 		if err := s.findCopies(ctx, round); err != nil {
 			return err
 		}

@@ -160,6 +160,9 @@ func (v View) excerptFragments(ctx context.Context, ordinals []uint32, how *Join
 		if err != nil {
 			return err
 		}
+		if v.set.SavesRoundTrips() {
+			part.ReadingBytes = v.set.ReadingBytes(v.Source)
+		}
 		for i, at := range traces {
 			found[snapshot.Place{Batch: n, At: at}] = join.Fragment{Part: part, Trace: places[i]}
 		}

@@ -139,7 +139,7 @@ func (s *Set) PrepareValues(ctx context.Context, sources []int32) error {
 }
 
 func (s *Set) prepareCompared(ctx context.Context) error {
-	for round := range slices.Chunk(s.Owned(s.compared), s.Concurrency) {
+	for round := range s.Rounds(ctx, s.Owned(s.compared)) {
 		s.FreeMemory(ctx)
 		if err := s.Prepare(ctx, s.Working(round)); err != nil {
 			return err

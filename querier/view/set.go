@@ -63,7 +63,8 @@ type Set struct {
 	reader     *redact.Reader // nil: the user sees everything
 	tombstones tombstones
 	redactions redactions
-	taken      []split.Trace         // see Taken
+	taken      []split.Trace // see Taken
+	summaries  summaryReads
 	leftOut    map[ulid.ULID]leftOut // by block
 	sampled    map[int32]blockSample // nil unless Sample has left out batches
 

@@ -102,7 +102,7 @@ func InRounds[T any](ctx context.Context, s *Set, what string, list []T, source 
 	var last time.Duration // of the previous round
 	var lastSpans int64
 	for len(list) > 0 {
-		n, spans := nextRound(s, list, source)
+		n, spans := nextRound(ctx, s, list, source)
 		// A read is given up after half of the remaining time, and its source would count as failed.
 		expected := last.Seconds() * min(1, float64(spans)/float64(max(lastSpans, 1)))
 		if deadline, ok := ctx.Deadline(); s.NearlyOver(ctx) || ok && time.Until(deadline).Seconds() < 2*expected {
@@ -122,14 +122,14 @@ func InRounds[T any](ctx context.Context, s *Set, what string, list []T, source 
 // nextRound returns the number of items in the next round, and the spans of their sources. The
 // batches of a live source count as one, because each round would read the same row groups of the
 // neighbouring blocks.
-func nextRound[T any](s *Set, list []T, source func(T) int32) (n int, spans int64) {
-	cpus, in := runtime.GOMAXPROCS(0), map[int32]bool{}
+func nextRound[T any](ctx context.Context, s *Set, list []T, source func(T) int32) (n int, spans int64) {
+	cpus, in, round := runtime.GOMAXPROCS(0), map[int32]bool{}, s.NewRound(ctx)
 	for ; n < len(list); n++ {
 		i := source(list[n])
 		if in[i] {
 			continue
 		}
-		if len(in) == s.Concurrency || len(in) >= cpus && spans >= roundSpans*int64(cpus) {
+		if !round.Add(i) || len(in) >= cpus && spans >= roundSpans*int64(cpus) {
 			break
 		}
 		in[i], spans = true, spans+int64(s.Sources[i].Bounds.Spans)

@@ -9,7 +9,6 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -78,29 +77,6 @@ func (s *Set) KeepSummarizedWhole() {
 		// All shards must decide alike, and only some may know that a pending redaction does not affect a block.
 		return len(s.redactions.pending(i)) == 0 && s.View(i).MayHaveSummaries()
 	})
-}
-
-// cachedBlockSummaries has them as they are stored. The queries of one page take different things from the same summary.
-var cachedBlockSummaries = cache.Kind[[]byte]{Name: "block_summaries", Size: func(b []byte) int64 { return int64(cap(b)) }}
-
-// Stored returns a summary of the view, and charges it to ctx. ok is false if there is no usable one.
-func (v View) Stored(ctx context.Context, of Summary) (summary []byte, ok bool) {
-	if !v.MayHave(of.Kind) {
-		return nil, false
-	}
-	name := v.nameOf(of)
-	key := cache.Key{Tenant: v.set.Tenant, Inputs: cache.DigestOf(name)}
-	stored, ok := cachedBlockSummaries.Get(v.set.Cache, key)
-	if !ok {
-		if stored, ok = v.set.Correction(ctx, name); !ok {
-			return nil, false
-		}
-		if int64(cap(stored)) <= v.set.MaxPartialBytes {
-			cachedBlockSummaries.Put(v.set.Cache, key, stored)
-		}
-	}
-	summary, err := corrections.Decompress(stored, func(n int64) error { return memory.Of(ctx).Charge(n + int64(len(stored))) })
-	return summary, err == nil
 }
 
 // Hides returns a test for the duplicates that the view of a block hides. trace is the ordinal of a trace, and span

@@ -46,7 +46,7 @@ type Config struct {
 // DefaultConfig suits a provider in the same region.
 func DefaultConfig() Config {
 	return Config{
-		PartBytes: 8 << 20, MaxConnections: 100,
+		PartBytes: 8 << 20, MaxConnections: 400,
 		ConnectTimeout: 5 * time.Second, ResponseTimeout: 30 * time.Second, StallTimeout: 15 * time.Second,
 		MaxAttempts: 5, HedgeAfter: DefaultHedgeAfter,
 	}

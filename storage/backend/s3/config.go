@@ -73,7 +73,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		Addressing: "auto", Encryption: "none",
-		PartBytes: 8 << 20, UploadConcurrency: 4, MaxConnections: 100,
+		PartBytes: 8 << 20, UploadConcurrency: 4, MaxConnections: 400,
 		ConnectTimeout: 5 * time.Second, ResponseTimeout: 30 * time.Second, StallTimeout: 15 * time.Second,
 		MaxAttempts: 5, HedgeAfter: bucket.DefaultHedgeAfter,
 	}

@@ -20,9 +20,14 @@ type SideError struct {
 func (e *SideError) Error() string { return e.Err.Error() }
 func (e *SideError) Unwrap() error { return e.Err }
 
-// chunkSpans is roughly how many spans, from both sides together, are compared at once. Each takes up to
-// 150 bytes.
+// chunkSpans is roughly how many spans, from both sides together, are compared at once.
 const chunkSpans = 128 << 10
+
+// ComparisonBytes estimates the most memory for comparing two sources that have so many traces and spans together.
+func ComparisonBytes(traces, spans int) int64 {
+	const traceBytes, spanBytes = 100, 150
+	return 1 + int64(traces)*traceBytes + int64(min(spans, chunkSpans))*spanBytes
+}
 
 // Comparison compares traces that two sources share.
 type Comparison struct {
