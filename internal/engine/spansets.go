@@ -73,32 +73,28 @@ func (p *Program) Spansets(ctx context.Context, b storage.Batch, traces []uint32
 
 // spanWriter builds the spans of an answer.
 type spanWriter struct {
-	r                 *scan.Scan
-	order             order
-	starts, durations []int64
-	ids               storage.Column
-	name              scan.Reader
-	names             []string
-	fields            []scan.Reader
-	perEvent          []bool                      // for each field, whether it belongs to events or links
-	found             map[int][]traceql.Attribute // see matchedFields
-	texts             map[string]string           // interned copies of strings
-	attributes        []traceql.Attribute         // collects those of one span, so that they are allocated once
+	r               *scan.Scan
+	order           order
+	start, duration func(row int) int64
+	ids             storage.Column
+	name            scan.Reader
+	names           []string
+	fields          []scan.Reader
+	perEvent        []bool                      // for each field, whether it belongs to events or links
+	found           map[int][]traceql.Attribute // see matchedFields
+	texts           map[string]string           // interned copies of strings
+	attributes      []traceql.Attribute         // collects those of one span, so that they are allocated once
 }
 
 func newSpanWriter(r *scan.Scan, fields []traceql.Field, order order) (*spanWriter, error) {
 	w := &spanWriter{r: r, order: order, texts: map[string]string{}}
-	for _, f := range []struct {
-		of   storage.FieldOf
-		ints *[]int64
-	}{{storage.OfStart, &w.starts}, {storage.OfDuration, &w.durations}} {
-		c, err := r.Column(storage.Field{Of: f.of})
-		if err != nil {
-			return nil, err
-		}
-		*f.ints = c.Ints()
-	}
 	var err error
+	if w.start, err = r.Time(storage.OfStart); err != nil {
+		return nil, err
+	}
+	if w.duration, err = r.Time(storage.OfDuration); err != nil {
+		return nil, err
+	}
 	if w.ids, err = r.Column(storage.Field{Of: storage.OfSpanID}); err != nil {
 		return nil, err
 	}
@@ -178,15 +174,15 @@ func (w *spanWriter) compare(a, b uint32) int {
 	if c := cmp.Compare(w.order.at(int(a)), w.order.at(int(b))); c != 0 {
 		return c
 	}
-	if c := cmp.Compare(uint64(w.starts[a]), uint64(w.starts[b])); c != 0 {
+	if c := cmp.Compare(uint64(w.start(int(a))), uint64(w.start(int(b)))); c != 0 {
 		return c
 	}
 	return cmp.Compare(scan.SpanIDAt(w.ids, int(a)), scan.SpanIDAt(w.ids, int(b)))
 }
 
 func (w *spanWriter) span(row int) traceql.SpanMatch {
-	start := uint64(w.starts[row])
-	s := traceql.SpanMatch{Name: w.own(w.name(row).S), Start: start, End: start + uint64(w.durations[row])}
+	start := uint64(w.start(row))
+	s := traceql.SpanMatch{Name: w.own(w.name(row).S), Start: start, End: start + uint64(w.duration(row))}
 	copy(s.ID[:], scan.SpanIDAt(w.ids, row))
 	s.Attributes = w.attributes[:0]
 	for i, read := range w.fields {

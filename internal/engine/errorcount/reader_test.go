@@ -73,9 +73,9 @@ func TestFewRowsCostFewPages(t *testing.T) {
 		t.Errorf("the error takes %d pages, want 7", got)
 	}
 	must(reader.filter.Spansets(block.WithUsage(derivedtest.Context(t), &ofSearch), b, []uint32{0}, 0))
-	// Name and span ID, and the status and the kind, which the condition names.
-	if got := ofSearch.Pages.Load(); got != 4 {
-		t.Errorf("the search result takes %d pages, want 4", got)
+	// Start, duration, name and span ID, and the status and the kind, which the condition names.
+	if got := ofSearch.Pages.Load(); got != 6 {
+		t.Errorf("the search result takes %d pages, want 6", got)
 	}
 }
 

@@ -31,6 +31,29 @@ type narrower interface {
 	Narrow(rows storage.Bitmap) storage.Batch
 }
 
+// timeReader is a result of Narrow that reads the times of its rows for less than those of all.
+type timeReader interface {
+	Time(ctx context.Context, of storage.FieldOf) (func(row int) int64, error)
+}
+
+// Time returns the start or the duration of single rows. After OnlyTraces, that is cheaper than the Ints of a Column.
+func (r *Scan) Time(of storage.FieldOf) (at func(row int) int64, err error) {
+	f := storage.Field{Of: of}
+	if few, ok := r.batchFor(f).(timeReader); ok && r.columns[f] == nil {
+		err = r.WhileReading(func() (err error) {
+			at, err = few.Time(r.Ctx, of)
+			return err
+		})
+		return at, err
+	}
+	c, err := r.Column(f)
+	if err != nil {
+		return nil, err
+	}
+	all := c.Ints()
+	return func(row int) int64 { return all[row] }, nil
+}
+
 // listsOf is ColumnOf for an attribute of events or links, which a block parses row by row. If it is asked for again,
 // all rows are parsed and kept.
 func (r *Scan) listsOf(f storage.Field, rows storage.Bitmap) (c storage.Column, err error) {

@@ -64,6 +64,7 @@ func TestNarrowed(t *testing.T) {
 
 func checkNarrowed(ctx context.Context, t *testing.T, b narrower, whole storage.Batch, rows storage.Bitmap) {
 	narrowed := b.Narrow(rows)
+	checkTimes(ctx, t, narrowed, whole, rows)
 	for _, f := range rowstest.Fields(ctx, whole) {
 		all := must(whole.Column(ctx, f))
 		columns := []storage.Column{must(narrowed.Column(ctx, f))}
@@ -76,6 +77,23 @@ func checkNarrowed(ctx context.Context, t *testing.T, b narrower, whole storage.
 				if got := fmt.Sprint(c.Number(row) < 0, storage.ValueAt(c, row)); got != want {
 					t.Fatalf("column %d of %v, row %d: %s, want %s", i, f, row, got, want)
 				}
+			}
+		}
+	}
+}
+
+func checkTimes(ctx context.Context, t *testing.T, narrowed, whole storage.Batch, rows storage.Bitmap) {
+	few, ok := narrowed.(interface {
+		Time(ctx context.Context, of storage.FieldOf) (func(row int) int64, error)
+	})
+	if !ok { // too many rows, or several row groups
+		return
+	}
+	for _, of := range []storage.FieldOf{storage.OfStart, storage.OfDuration} {
+		at, want := must(few.Time(ctx, of)), must(whole.Column(ctx, storage.Field{Of: of})).Ints()
+		for row := range rows.Each {
+			if at(row) != want[row] {
+				t.Fatalf("field %d, row %d: %d, want %d", of, row, at(row), want[row])
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // narrowed is a batch of one row group, of which a query needs only some rows. Unlike an excerpt, it keeps the numbers
@@ -88,6 +89,22 @@ func (n *narrowed) Column(ctx context.Context, f storage.Field) (storage.Column,
 		return n.Batch.Column(ctx, f)
 	}
 	return n.plain(ctx, col, typ, n.rows)
+}
+
+// Time returns the start or the duration of the rows in the set. Unlike Column, it decodes only their pages.
+func (n *narrowed) Time(ctx context.Context, of storage.FieldOf) (func(row int) int64, error) {
+	col := n.g.columns.f.Start
+	if of == storage.OfDuration {
+		col = n.g.columns.f.Duration
+	}
+	v, err := n.g.columnAt(ctx, col, n.rows)
+	if err != nil {
+		return nil, err
+	}
+	if of == storage.OfDuration { // see columnReader.durations
+		return func(row int) int64 { return trace.Duration(0, v.NumberOf(row)) }, nil
+	}
+	return func(row int) int64 { return int64(v.NumberOf(row)) }, nil
 }
 
 // plain is columnReader.whole for some rows.
