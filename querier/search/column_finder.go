@@ -140,6 +140,11 @@ func (f *columnFinder) match(ctx context.Context, v view.View, limit int) (_ []m
 }
 
 func (f *columnFinder) matchBatch(ctx context.Context, m *matches) (err error) {
+	if !m.Split.Any() { // MayMatch would decode the columns again
+		var scratch storage.Scratch
+		defer scratch.Release()
+		ctx = storage.WithScratch(ctx, &scratch)
+	}
 	if m.traces, err = f.program.Match(ctx, m.Spans, m.Traces); err != nil || !m.Split.Any() {
 		return err
 	}

@@ -69,23 +69,33 @@ func (r *Scan) listsOf(f storage.Field, rows storage.Bitmap) (c storage.Column, 
 	return c, err
 }
 
-// listSifter is a Batch that searches the bytes of events and links before it parses them.
-type listSifter interface {
+// sifter is a Batch that searches the bytes of a column before it parses or keeps them.
+type sifter interface {
 	ListsWith(ctx context.Context, f storage.Field, rows storage.Bitmap, n storage.Needle) (storage.Column, error)
+	// TextsWith may return nil.
+	TextsWith(ctx context.Context, key string, rows storage.Bitmap, n storage.Needle) (storage.Column, error)
 }
 
 // ColumnWith is like ColumnOf, but rows whose value lacks a needle may have no value either. The needle may be nil.
 func (r *Scan) ColumnWith(f storage.Field, rows storage.Bitmap, n storage.Needle) (c storage.Column, err error) {
-	b, ok := r.Batch.(listSifter)
-	canSift := ok && n != nil && HasListedTexts(f) && !HasRepairedKey(f)
-	if !canSift || r.usedRows != nil || r.columns[f] != nil {
+	b, ok := r.Batch.(sifter)
+	if !ok || n == nil || HasRepairedKey(f) || r.usedRows != nil || r.columns[f] != nil {
 		return r.ColumnOf(f, rows)
 	}
 	err = r.WhileReading(func() (err error) {
-		c, err = b.ListsWith(r.Ctx, f, rows, n)
+		switch {
+		case HasListedTexts(f):
+			c, err = b.ListsWith(r.Ctx, f, rows, n)
+		case f.Of == storage.OfSpan && !slices.Contains(r.parsed, f): // further conditions share the whole column
+			r.parsed = append(r.parsed, f)
+			c, err = b.TextsWith(r.Ctx, f.Key, rows, n)
+		}
 		return err
 	})
-	return c, err
+	if c != nil || err != nil {
+		return c, err
+	}
+	return r.ColumnOf(f, rows)
 }
 
 // HasListedTexts reports whether a field belongs to events or links, and queries see its texts as they are stored.

@@ -27,7 +27,7 @@ type Scan struct {
 
 	usedRows     storage.Bitmap  // see OnlyTraces; nil means all
 	narrowed     storage.Batch   // to usedRows; see batchFor
-	parsed       []storage.Field // see listsOf
+	parsed       []storage.Field // see listsOf and ColumnWith
 	computedRows int             // the work of ColumnOf so far
 
 	// Scratch space, reused by later scans. Bitmaps are allocated and released like a stack.

@@ -36,7 +36,7 @@ func (r *columnReader) listField(ctx context.Context, g *rowGroup, f storage.Fie
 	if g.Group.Chunks[col].Nulls == g.Group.Rows || !r.named(f) {
 		return nullColumn{}, nil
 	}
-	v, err := r.lists(ctx, g, col)
+	v, err := r.listsWith(ctx, g, col, rows, needle)
 	if err != nil {
 		return nil, err
 	}
@@ -128,6 +128,16 @@ func (l *sparseLists) number(v storage.Value) int32 {
 }
 
 func (l *sparseLists) value(i int) storage.Value { return l.values[i] }
+
+// listsWith is lists, but rows outside a set, and those that lack a needle, may have no value.
+func (r *columnReader) listsWith(ctx context.Context, g *rowGroup, col int, rows storage.Bitmap, needle storage.Needle) (*vector.Vector, error) {
+	if needle != nil && rows != nil {
+		if v, err := g.sifted(ctx, col, rows, needle); v != nil || err != nil {
+			return v, err
+		}
+	}
+	return r.lists(ctx, g, col)
+}
 
 // lists returns the events or links column. It keeps a weak reference, because a query requests several of
 // their fields in a row, before the asynchronous cache insertion completes.
