@@ -10,12 +10,16 @@ import (
 	"path"
 	"syscall"
 
+	"github.com/clewtrace/clew/internal/prefetch"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 )
 
 // maxRead bounds what Read returns.
 const maxRead = 64 << 20
+
+// populatedFrom is the size from which the memory pages of a read are faulted in all at once.
+const populatedFrom = 64 << 10
 
 // ReadRange implements backend.Store.
 func (s *Store) ReadRange(ctx context.Context, key string, off, length int64) ([]byte, error) {
@@ -129,6 +133,9 @@ func (s *Store) readFile(name string, which func(size int64) (off, length int64,
 		return nil, err
 	}
 	b = make([]byte, length)
+	if length >= populatedFrom {
+		prefetch.Pages(b)
+	}
 	if _, err := f.ReadAt(b, off); err != nil && (length > 0 || !errors.Is(err, io.EOF)) {
 		return nil, err
 	}

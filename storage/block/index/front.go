@@ -1,7 +1,6 @@
 package index
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -20,48 +19,83 @@ import (
 var frontDecoders = func() chan *zstd.Decoder {
 	all := make(chan *zstd.Decoder, runtime.GOMAXPROCS(0))
 	for range cap(all) {
-		d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxMemory(page.MaxBytes))
-		if err != nil {
-			panic(err) // options are constants
-		}
-		all <- d
+		all <- newFrontDecoder()
 	}
 	return all
 }()
 
+func newFrontDecoder() *zstd.Decoder {
+	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxMemory(page.MaxBytes))
+	if err != nil {
+		panic(err) // options are constants
+	}
+	return d
+}
+
+// takeFrontDecoder does not wait, because the users of all frontDecoders may be waiting for a disk.
+func takeFrontDecoder() (z *zstd.Decoder, done func()) {
+	select {
+	case z = <-frontDecoders:
+		return z, func() {
+			_ = z.Reset(nil) // release the reference to the input
+			frontDecoders <- z
+		}
+	default:
+		z = newFrontDecoder()
+		return z, z.Close
+	}
+}
+
 // UnpackRows returns the first row of each trace, followed by the total number of rows. It reads
-// SectionTraces from data, a range of the object that starts at off, and decompresses only the prefix that
-// it needs, about a thirtieth. traces is the number of traces in the block.
-func (s *SectionPlace) UnpackRows(data []byte, off uint64, traces int) (first []uint32, err error) {
-	err = s.unpackFront(data, off, uint64(traces)+uint64(traces)/16, func(front []byte) (whole, ok bool) {
+// SectionTraces as it is stored, and decompresses only the prefix that it needs, about a thirtieth. traces is
+// the number of traces in the block.
+func (s *SectionPlace) UnpackRows(stored io.Reader, traces int) (first []uint32, err error) {
+	err = s.unpackFront(stored, uint64(traces)+uint64(traces)/16, func(front []byte) (whole, ok bool) {
 		first, whole, ok = parseRows(front, traces)
 		return whole, ok
 	})
 	return first, err
 }
 
-// unpackFront calls parse with growing prefixes of the section until parse has all it needs. The first
-// prefix has about guess bytes.
-func (s *SectionPlace) unpackFront(data []byte, off, guess uint64, parse func(front []byte) (whole, ok bool)) error {
-	if s.Offset < off || s.Offset-off > uint64(len(data)) || s.Length > uint64(len(data))-(s.Offset-off) {
-		return object.Corruptf("section %d lies outside of what was read", s.ID)
+// unpackFront is parseFront, and then verifies the checksum of the whole section. A failed read is not taken for damage.
+func (s *SectionPlace) unpackFront(stored io.Reader, guess uint64, parse func(front []byte) (whole, ok bool)) error {
+	checked := &checkedReader{from: stored}
+	err := s.parseFront(checked, guess, parse)
+	if _, err := io.Copy(io.Discard, checked); err != nil {
+		return err
 	}
-	stored := data[s.Offset-off:][:s.Length]
-	if crc32.Checksum(stored, object.Castagnoli) != s.CRC {
+	if checked.crc != s.CRC {
 		return fmt.Errorf("section %d: %w", s.ID, object.ErrChecksum)
 	}
-	var from io.Reader = bytes.NewReader(stored)
+	return err
+}
+
+// checkedReader computes the checksum of what it reads, and keeps returning its first error.
+type checkedReader struct {
+	from io.Reader
+	crc  uint32
+	err  error
+}
+
+func (r *checkedReader) Read(p []byte) (n int, _ error) {
+	if r.err == nil {
+		n, r.err = r.from.Read(p)
+		r.crc = crc32.Update(r.crc, object.Castagnoli, p[:n])
+	}
+	return n, r.err
+}
+
+// parseFront calls parse with growing prefixes of the section until parse has all it needs. The first
+// prefix has about guess bytes.
+func (s *SectionPlace) parseFront(from io.Reader, guess uint64, parse func(front []byte) (whole, ok bool)) error {
 	switch s.Codec {
 	case codecRaw:
 	case CodecZstd:
 		if s.RawLength > MaxRaw(s.Length) {
 			return object.Corruptf("section %d: %d bytes claim to hold %d", s.ID, s.Length, s.RawLength)
 		}
-		z := <-frontDecoders
-		defer func() {
-			_ = z.Reset(nil) // release the reference to the input
-			frontDecoders <- z
-		}()
+		z, done := takeFrontDecoder()
+		defer done()
 		if err := z.Reset(from); err != nil {
 			return object.Corruptf("section %d: decompress: %v", s.ID, err)
 		}
@@ -69,7 +103,7 @@ func (s *SectionPlace) unpackFront(data []byte, off, guess uint64, parse func(fr
 	default:
 		return object.Corruptf("section %d: codec %d", s.ID, s.Codec)
 	}
-	front := make([]byte, 0, min(s.RawLength, guess+4<<10))
+	front := page.NewBuffer(int(min(s.RawLength, guess+4<<10)))
 	for {
 		n, err := io.ReadFull(from, front[len(front):cap(front)])
 		front = front[:len(front)+n]

@@ -1,5 +1,7 @@
 package index
 
+import "io"
+
 // TraceTimes holds the start and end times of SectionTraces in encoded form, which allows random access.
 type TraceTimes struct {
 	base              uint64
@@ -12,9 +14,9 @@ type TraceTimes struct {
 const usualFrontBytes = 14
 
 // UnpackTimes is like UnpackRows, but for the times. They follow the rows and barely compress.
-func (s *SectionPlace) UnpackTimes(data []byte, off uint64, traces int) (*TraceTimes, error) {
+func (s *SectionPlace) UnpackTimes(stored io.Reader, traces int) (*TraceTimes, error) {
 	t := &TraceTimes{traces: traces}
-	return t, s.unpackFront(data, off, usualFrontBytes*uint64(traces), t.parse)
+	return t, s.unpackFront(stored, usualFrontBytes*uint64(traces), t.parse)
 }
 
 func (t *TraceTimes) parse(front []byte) (whole, ok bool) {

@@ -159,7 +159,7 @@ func (r *RowGroupReader) Vector(ctx context.Context, col int) (*vector.Vector, e
 		spare.Scratch = v.Scratch
 		if cap(v.Plain.Data) <= maxPooledVector {
 			spare.Plain.Data = v.Plain.Data
-			v.Plain.Data = append([]byte(nil), v.Plain.Data...)
+			v.Plain.Data = append(page.NewBuffer(len(v.Plain.Data)), v.Plain.Data...)
 		} else {
 			spare.Plain.Data = nil
 		}

@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"io"
 	"slices"
 	"sync"
 
@@ -68,8 +69,8 @@ type TraceTimes struct {
 func (b *Block) TraceTimes(ctx context.Context) (*TraceTimes, error) {
 	return cache.Load(ctx, b.Cache, b.Key(cache.TraceTimes, 0, 0), func() (*TraceTimes, int64, error) {
 		t := &TraceTimes{decoded: map[uint32][]uint64{}}
-		err := b.readTraceSection(ctx, func(s *index.SectionPlace, data []byte) (err error) {
-			t.TraceTimes, err = s.UnpackTimes(data, s.Offset, int(b.meta.Traces))
+		err := b.readTraceSection(ctx, func(s *index.SectionPlace, stored io.Reader) (err error) {
+			t.TraceTimes, err = s.UnpackTimes(stored, int(b.meta.Traces))
 			return err
 		})
 		if err != nil {

@@ -1,9 +1,11 @@
 package load
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 
@@ -173,8 +175,8 @@ func (b *Block) TraceList(ctx context.Context) (*TraceList, error) {
 	}
 	rows, err := cache.Load(ctx, b.Cache, b.Key(cache.TraceRows, 0, 0), func() (*traceRows, int64, error) {
 		var first []uint32
-		err := b.readTraceSection(ctx, func(s *index.SectionPlace, data []byte) (err error) {
-			first, err = s.UnpackRows(data, s.Offset, len(ids))
+		err := b.readTraceSection(ctx, func(s *index.SectionPlace, stored io.Reader) (err error) {
+			first, err = s.UnpackRows(stored, len(ids))
 			return err
 		})
 		if err != nil {
@@ -192,7 +194,7 @@ func (b *Block) TraceList(ctx context.Context) (*TraceList, error) {
 }
 
 // readTraceSection reads SectionTraces and passes it to unpack, still compressed.
-func (b *Block) readTraceSection(ctx context.Context, unpack func(s *index.SectionPlace, data []byte) error) error {
+func (b *Block) readTraceSection(ctx context.Context, unpack func(s *index.SectionPlace, stored io.Reader) error) error {
 	h, err := b.Header(ctx)
 	if err != nil {
 		return err
@@ -201,11 +203,14 @@ func (b *Block) readTraceSection(ctx context.Context, unpack func(s *index.Secti
 	if s == nil {
 		return object.Corruptf("no section %s", index.SectionTraces)
 	}
+	if stored := b.stream(ctx, s.Offset, s.Length); stored != nil {
+		return unpack(s, stored) // it may wait for the disk, so it takes no compute slot
+	}
 	data, err := b.Read(ctx, object.Index, s.Offset, s.Length)
 	if err != nil {
 		return err
 	}
-	return WithSlot(ctx, func() error { return unpack(s, data) })
+	return WithSlot(ctx, func() error { return unpack(s, bytes.NewReader(data)) })
 }
 
 // batchRows caches firstRows per batch, because most queries need them, some several times.
