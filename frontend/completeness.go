@@ -102,7 +102,7 @@ func missingMessage(c *storage.Completeness) string {
 	if c.OutOfTime() || c.OverLimit() && !named.OverLimit() {
 		message += "; " + Advice(c)
 	}
-	return message
+	return message + storage.OfferClause(c.Offer())
 }
 
 // appendSources appends a clause that names some of the failed sources of c, if there are any.
@@ -155,6 +155,7 @@ func SetCompleteness(h http.Header, c *storage.Completeness) {
 		}
 		return
 	}
+	setOffer(h, c.Offer())
 	counts := c.Consistent()
 	v := fmt.Sprintf("incomplete; planned=%d; read=%d; pruned=%d; failed=%d", counts.SourcesPlanned, counts.SourcesRead, counts.SourcesPruned, len(c.Failed))
 	if len(c.Failed) > 0 && c.SourcesPlanned == 0 { // as in IncompleteMessage

@@ -1,9 +1,11 @@
 package frontend
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clewtrace/clew/storage"
 )
@@ -19,6 +21,19 @@ func TestLargeTraceIsNoUnreadSource(t *testing.T) {
 	SetCompleteness(h, c)
 	if !strings.Contains(IncompleteMessage(c), "block 2") || strings.Contains(h.Get(CompletenessHeader), "limit") {
 		t.Errorf("with a failure that another try may avoid: %q, %v", IncompleteMessage(c), h)
+	}
+}
+
+func TestTimeoutOffersAShorterRange(t *testing.T) {
+	c, h := &storage.Completeness{SourcesPlanned: 3}, http.Header{}
+	for _, days := range []time.Duration{5, 3} {
+		f := storage.Failure(fmt.Sprint("block ", days), storage.ErrNoTime)
+		f.Offer = days * 24 * time.Hour
+		c.Failed = append(c.Failed, f)
+	}
+	SetCompleteness(h, c)
+	if message := IncompleteMessage(c); !strings.HasSuffix(message, "; try the last 3 days of the range") || h.Get(OfferHeader) != "3d" {
+		t.Errorf("%q, %v", message, h)
 	}
 }
 

@@ -72,6 +72,11 @@ func (f *Frontend) MaxMetricsRange(id tenant.ID) time.Duration {
 	return cmp.Or(f.MaxRollupRange(id), f.opts.MaxMetricsRange)
 }
 
+// Reach returns the argument of Farthest for a tenant's question.
+func (f *Frontend) Reach(querier any, id tenant.ID, start, end time.Time) Reach {
+	return Reach{Querier: querier, Tenant: id, Start: start, End: end, Limit: f.MaxMetricsRange(id)}
+}
+
 // MaxRollupRange is like MaxMetricsRange for queries that the rollups answer. Only the tenant's own limit
 // applies to them.
 func (f *Frontend) MaxRollupRange(id tenant.ID) time.Duration {

@@ -1,6 +1,7 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -10,6 +11,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -20,7 +22,7 @@ import (
 // A direct link counts the spans of one service whose parent span belongs to another service. The rollups
 // of the service graph cannot give this number: they route a message through its queue, and they also
 // count span links, clients without a server span, and errors of the client. So direct links come from a
-// TraceQL query, which reads spans and is limited by querier.max_metrics_range.
+// TraceQL query, which reads spans, and so may cover only the newest part of a range.
 
 // Links selects the kind of links that a dependency request returns.
 type Links string
@@ -50,9 +52,22 @@ const (
 	directLinksQuery  = "{ nestedSetParent > 0 } | count_over_time() by (" + parentServiceAttr + ", " + serviceAttr + ", " + statusAttr + ")"
 )
 
-// directLinks counts the direct links in the newest part of the range that a metrics query may cover.
-// Its edges have no durations.
-func (f *Frontend) directLinks(ctx context.Context, ql TraceQL, id tenant.ID, r GraphRequest) (*Graph, error) {
+// newestDirectLinks is directLinks for as much of the range as the budgets allow.
+func (f *Frontend) newestDirectLinks(ctx context.Context, ql TraceQL, id tenant.ID, r GraphRequest) (*Graph, error) {
+	end := time.Unix(0, int64(r.End))
+	return Farthest(ctx, f.Reach(ql, id, end.Add(-r.Back), end), func(ctx context.Context, most time.Duration) (*Graph, *storage.Completeness, error) {
+		newest := r
+		newest.Back = min(r.Back, cmp.Or(most, r.Back))
+		g, err := directLinks(ctx, ql, id, newest)
+		if err != nil {
+			return nil, nil, err
+		}
+		return g, &g.Completeness, nil
+	})
+}
+
+// directLinks counts the direct links in a range. Its edges have no durations.
+func directLinks(ctx context.Context, ql TraceQL, id tenant.ID, r GraphRequest) (*Graph, error) {
 	text := directLinksQuery
 	if r.Weighted {
 		text += " with (extrapolate=true)"
@@ -60,9 +75,6 @@ func (f *Frontend) directLinks(ctx context.Context, ql TraceQL, id tenant.ID, r 
 	query, err := traceql.Parse(text)
 	if err != nil {
 		return nil, err
-	}
-	if most := f.MaxMetricsRange(id); most > 0 {
-		r.Back = min(r.Back, most)
 	}
 	a, err := ql.QueryMetrics(ctx, id, &traceql.MetricsRequest{
 		Query: query, Start: r.start(), End: OpenEnd(r.End, time.Now()), Instant: true, MaxSeries: math.MaxInt32,
@@ -115,7 +127,7 @@ func edgeOf(labels []traceql.Attribute) (k rollups.Key, failed bool) {
 // limit, or needs more than half of the remaining time, g keeps its edges and DirectLookback stays 0.
 func (f *Frontend) addDirectLinks(ctx context.Context, q Counter, id tenant.ID, r GraphRequest, g *Graph) error {
 	recent := r
-	if most := f.MaxMetricsRange(id); most > 0 && r.Back > most {
+	if most := cmp.Or(f.MaxMetricsRange(id), plan.UsualRange); r.Back > most {
 		// The older part comes from the rollups, so the two parts must meet at a whole minute.
 		recent.Back = most
 		recent.Back -= time.Duration((uint64(time.Minute) - recent.start()%uint64(time.Minute)) % uint64(time.Minute))
@@ -129,7 +141,7 @@ func (f *Frontend) addDirectLinks(ctx context.Context, q Counter, id tenant.ID, 
 		limited, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
 	}
-	direct, err := f.directLinks(limited, q, id, recent)
+	direct, err := directLinks(limited, q, id, recent)
 	if err == nil && len(direct.Failed) > len(g.Failed) {
 		err = errors.New(IncompleteMessage(&direct.Completeness))
 	}

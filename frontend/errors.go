@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/prometheus/common/model"
+
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -43,7 +45,18 @@ func (e *SyntaxError) Error() string { return BadParam(e.Param, "%s", e.At).Erro
 // HTTPStatus is 400.
 func (*SyntaxError) HTTPStatus() int { return http.StatusBadRequest }
 
-func setPosition(h http.Header, err error) {
+// OfferHeader has the length of a shorter time range with the same end, such as "3d", if a query has exceeded a budget.
+const OfferHeader = "Clew-Shorter-Range"
+
+func setOffer(h http.Header, offer time.Duration) {
+	if offer > 0 {
+		h.Set(OfferHeader, model.Duration(offer).String())
+	}
+}
+
+// SetErrorHeaders sets PositionHeader or OfferHeader for the errors that have one.
+func SetErrorHeaders(h http.Header, err error) {
+	setOffer(h, OfferOf(err))
 	if mistake, ok := errors.AsType[*SyntaxError](err); ok {
 		h.Set(PositionHeader, fmt.Sprintf("line=%d; column=%d", mistake.At.Line, mistake.At.Column))
 	}

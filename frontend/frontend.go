@@ -225,7 +225,7 @@ func (f *Frontend) Handle(name string, h Handler, fail func(w http.ResponseWrite
 	return f.Route(name, func(w http.ResponseWriter, r *http.Request) {
 		if err := h(w, r); err != nil {
 			code, msg := f.Status(r, err)
-			setPosition(w.Header(), err)
+			SetErrorHeaders(w.Header(), err)
 			fail(w, msg, code)
 		}
 	})

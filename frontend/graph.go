@@ -90,7 +90,7 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 	}
 	r.End, r.Weighted = min(r.End, 1<<63-1), r.Weighted || f.opts.Limits.Of(id).Metrics.Weighted
 	if r.Links == DirectLinks {
-		g, err = f.directLinks(ctx, q, id, r)
+		g, err = f.newestDirectLinks(ctx, q, id, r)
 	} else {
 		g, err = graphOfRollups(ctx, q, id, r)
 	}

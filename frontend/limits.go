@@ -1,6 +1,7 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -119,13 +120,12 @@ func (l *limitedQuerier) limitResults(id tenant.ID, f call.Fields) error {
 	return BadParam("limit", "%d: tenant %s gets at most %d traces at once (limits.query.max_results)", *f.Results, id, most)
 }
 
-// limitExemplars drops the exemplars of a query longer than querier.max_metrics_range, if the rollups can
-// then answer it. Grafana always requests exemplars, but they require reading spans, which is not allowed
-// over such a range.
+// limitExemplars drops the exemplars of a query longer than querier.max_metrics_range, or else a day, if
+// the rollups can then answer it. Grafana always requests exemplars, but they require reading spans of every block.
 func (l *limitedQuerier) limitExemplars(id tenant.ID, req *traceql.MetricsRequest) *traceql.MetricsRequest {
 	asked := storage.TimeRange{Start: req.Start, End: req.End}.Length(time.Now())
-	most := l.opts.MaxMetricsRange
-	if req.Exemplars <= 0 || most <= 0 || asked <= uint64(most) || l.opts.Limits.Of(id).Query.MaxMetricsRange != 0 {
+	most := cmp.Or(l.opts.MaxMetricsRange, plan.UsualRange)
+	if req.Exemplars <= 0 || asked <= uint64(most) || l.opts.Limits.Of(id).Query.MaxMetricsRange != 0 {
 		return req
 	}
 	plain := *req

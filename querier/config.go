@@ -1,9 +1,11 @@
 package querier
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/clewtrace/clew/internal/engine/metrics"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/exec"
 )
@@ -37,17 +39,20 @@ type Config struct {
 	// The default is lowered to 1/32 of the memory limit.
 	CountsCacheBytes setting.Bytes `yaml:"counts_cache_bytes" min:"0"`
 	// MaxMetricsRange is the longest time range of a metrics query that reads spans. It does not
-	// limit a query that rollups answer.
-	MaxMetricsRange time.Duration `yaml:"max_metrics_range" min:"1m"`
+	// limit a query that rollups answer. 0: only its cost limits a query, and a rule reads up to a day of spans.
+	MaxMetricsRange time.Duration `yaml:"max_metrics_range" min:"0s"`
 	// MaxBy is how many attributes by() of a metrics query may have.
 	MaxBy int `yaml:"max_by" min:"1" max:"100"`
 }
 
-// DefaultConfig returns the defaults. Those for metrics queries are Tempo's.
+// DefaultConfig returns the defaults. MaxBy is Tempo's.
 func DefaultConfig() Config {
-	return Config{Concurrency: 16, Horizon: time.Hour, MaxReadBytes: 16 << 30, MaxMemoryBytes: 512 << 20, CountsCacheBytes: 128 << 20,
-		MaxMetricsRange: 24 * time.Hour, MaxBy: 5}
+	return Config{Concurrency: 16, Horizon: time.Hour, MaxReadBytes: 16 << 30, MaxMemoryBytes: 512 << 20, CountsCacheBytes: 128 << 20, MaxBy: 5}
 }
+
+// BackgroundRange is MaxMetricsRange for rules and the detection of incidents. They run all the time, so the budgets
+// of one query do not bound their cost.
+func (c *Config) BackgroundRange() time.Duration { return cmp.Or(c.MaxMetricsRange, plan.UsualRange) }
 
 // MetricsOptions are the limits of metrics queries.
 func (c *Config) MetricsOptions() metrics.Options {

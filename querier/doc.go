@@ -42,8 +42,8 @@
 //   - skip short traces: only the blocks and row groups that may have a long trace.
 //
 // Rollups answer rates, counts, and quantiles and histograms of duration. The query must use only service, name,
-// operation, kind and status, and steps of whole minutes. querier.max_metrics_range applies only if the plan reads
-// spans, as it does for exemplars.
+// operation, kind and status, and steps of whole minutes. querier.max_metrics_range, if it is set, applies only if
+// the plan reads spans, as it does for exemplars.
 //
 // # With a segmented index
 //
@@ -70,6 +70,8 @@
 //   - A block was merged or has expired meanwhile: the query starts again, up to 3 attempts.
 //   - A query would exceed querier.max_read_bytes or querier.max_memory_bytes: a search returns the newest traces that
 //     it is sure of. A metrics query with too many groups takes several passes. Other queries are refused.
+//   - A scan of more than a day will exceed its bytes or its time: it is refused as soon as its first blocks show that.
+//     The refusal offers a shorter range, and so does an answer that ran out of time (snapshot.Forecast).
 //   - All queries together reach their memory budget: a query reads one batch at a time. The answer names what still
 //     does not fit.
 //   - A trace has more spans in other blocks than fit, 4 million by default: the trace is evaluated on the spans

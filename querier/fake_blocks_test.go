@@ -45,6 +45,7 @@ type objects struct {
 	gone   atomic.Bool                  // there are no objects
 	hang   atomic.Bool                  // reads wait for the end of their context
 	read   func()                       // called before each read, if it is there
+	wait   func(context.Context)        // like read; the read fails if its context has ended meanwhile
 	// What was read.
 	gets, bytes atomic.Int64
 }
@@ -62,6 +63,11 @@ func (o *objects) Create(name string) (block.OutputObject, error) {
 func (o *objects) ReadRange(ctx context.Context, name string, off, length int64) ([]byte, error) {
 	if o.read != nil {
 		o.read()
+	}
+	if o.wait != nil {
+		if o.wait(ctx); ctx.Err() != nil {
+			return nil, fmt.Errorf("read %s: %w", name, ctx.Err())
+		}
 	}
 	if o.hang.Load() {
 		<-ctx.Done()

@@ -18,7 +18,7 @@ func TestMetricsLimits(t *testing.T) {
 		field string
 	}{
 		{`{ .a = 1 } | rate()`, 24, ""},
-		{`{ .a = 1 } | rate()`, 25, "end"},
+		{`{ .a = 1 } | rate()`, 14 * 24, ""},
 		{`{ } | rate() by (.a, .b, .c, .d, .e)`, 1, ""},
 		{`{ } | rate() by (.a, .b, .c, .d, .e, .f)`, 1, "q"},
 	} {

@@ -86,13 +86,14 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	if err == nil && req.Shard.All() { // a rollup covers all shards
 		needs = m.Needs()
 	}
-	if err := q.checkRange(id, storage.TimeRange{Start: req.Start, End: req.End}, needs); err != nil {
+	within := storage.TimeRange{Start: req.Start, End: req.End}
+	if err := q.checkRange(id, within, needs); err != nil {
 		return c, err
 	}
 	if err != nil {
 		return c, err
 	}
-	return view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "metrics", Shard: req.Shard, Explain: req.Explain}, func(ctx context.Context, s *view.Set) error {
+	return view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "metrics", Shard: req.Shard, Explain: req.Explain, IsLong: isLong(within)}, func(ctx context.Context, s *view.Set) error {
 		s.DependsOn(scan.DerivedIn(req.Query))
 		if req.Query.ReadsWeights() {
 			s.DependsOnWeights(req.Start)
@@ -114,7 +115,7 @@ func (q *Querier) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reques
 			return nil, err
 		}
 	}
-	return runKind(ctx, q, call.Rollups, snapshot.Request{Tenant: id, Kind: "minutes", Explain: req.Explain}, func(ctx context.Context, s *view.Set) (*rollups.Answer, error) {
+	return runKind(ctx, q, call.Rollups, snapshot.Request{Tenant: id, Kind: "minutes", Explain: req.Explain, IsLong: isLong(req.Within())}, func(ctx context.Context, s *view.Set) (*rollups.Answer, error) {
 		s.DependsOn(derived.Parts{Operations: req.By&rollups.ByOperation != 0, Environments: req.View().Needs()&rollups.ByEnvironment != 0})
 		if req.Weighted {
 			s.DependsOnWeights(req.Within().Start)
@@ -123,13 +124,17 @@ func (q *Querier) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reques
 	})
 }
 
+func isLong(within storage.TimeRange) bool {
+	return within.Length(time.Now()) > uint64(plan.UsualRange)
+}
+
 // checkRange refuses a metrics query over more time than the tenant may ask for. If its plan reads
 // no spans, only the tenant's own limit applies.
 func (q *Querier) checkRange(id tenant.ID, within storage.TimeRange, needs plan.Needs) error {
 	most, key := q.cfg.MaxMetricsRange, "querier.max_metrics_range"
 	if own := q.env.Limits.Of(id).Query.MaxMetricsRange; own > 0 {
 		most, key = own, "limits.query.max_metrics_range"
-	} else if !plan.ReadsSpans(needs, q.env.Rules) {
+	} else if most == 0 || !plan.ReadsSpans(needs, q.env.Rules) {
 		return nil
 	}
 	n := within.Length(time.Now())
@@ -137,7 +142,7 @@ func (q *Querier) checkRange(id tenant.ID, within storage.TimeRange, needs plan.
 		return nil
 	}
 	q.env.Report.OverLimit(id, reasons.QueryMetricsRange, key)
-	return &traceql.RequestError{Field: "end", Reason: fmt.Sprintf("is %v after start, but the time range of a metrics query is limited to %v (%s): use a shorter time range", time.Duration(n), most, key)}
+	return &traceql.RequestError{Field: "end", Offer: most, Reason: fmt.Sprintf("is %v after start, but the time range of a metrics query is limited to %v (%s): use a shorter time range", time.Duration(n), most, key)}
 }
 
 // Rows estimates how many spans a query over a time range reads.

@@ -44,7 +44,9 @@ func TestRangeOfRollups(t *testing.T) {
 		t.Fatal(err)
 	}
 	live := sets{setOf(t, encode(t, []*oSpan{{trace: [16]byte{1}, id: [8]byte{1}, service: "a", start: base}}))}
-	usual, strict := querier.New(querier.DefaultConfig(), live, newMemoryBlocks(nil), querier.Options{}), querier.New(querier.DefaultConfig(), live, newMemoryBlocks(nil), querier.Options{Limits: own})
+	day := querier.DefaultConfig()
+	day.MaxMetricsRange = 24 * time.Hour
+	usual, strict := querier.New(day, live, newMemoryBlocks(nil), querier.Options{}), querier.New(querier.DefaultConfig(), live, newMemoryBlocks(nil), querier.Options{Limits: own})
 	end := minutesBegin.Truncate(time.Hour).Add(time.Hour)
 	start := end.Add(-14 * 24 * time.Hour)
 	for _, c := range []struct {

@@ -91,7 +91,7 @@ func TestTombstoneCostsOnlyItsBlock(t *testing.T) {
 func TestRangeLimitFollowsThePlan(t *testing.T) {
 	blocks, from := hourlyBlocks(t, 3), minutesBegin.Add(-7*time.Hour).Truncate(time.Hour)
 	cfg := querier.DefaultConfig()
-	cfg.CountsCacheBytes = 0
+	cfg.CountsCacheBytes, cfg.MaxMetricsRange = 0, 24*time.Hour
 	req := &traceql.MetricsRequest{Query: parse(t, `{ } | rate()`), Start: uint64(from.UnixNano()), End: uint64(from.Add(7 * 24 * time.Hour).UnixNano()), Step: uint64(time.Hour), Explain: true}
 	a, err := querier.New(cfg, sets{}, blocks, querier.Options{}).QueryMetrics(t.Context(), tenant.Single, req)
 	if err != nil || len(a.Plan) != 3 || slices.ContainsFunc(a.Plan, func(s traceql.PlanStep) bool { return s.Step != "count from the index" }) {

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/clewtrace/clew/internal/memory"
 )
@@ -14,6 +15,8 @@ type FailedSource struct {
 	Kind         FailureKind `json:"-" cbor:",omitempty"`
 	// Block is the ID of the manifest's block that was not read. It is zero if something else is missing.
 	Block [16]byte `json:"-" cbor:",omitzero"`
+	// Offer is the length of a time range that needs less, if the query had no time for this source.
+	Offer time.Duration `json:"-" cbor:",omitempty"`
 }
 
 // FailureKind says why an answer lacks something. Queriers give each failure a kind. The numbers travel between

@@ -1,7 +1,13 @@
 package storage
 
+import "time"
+
 // RequestError reports an invalid request.
-type RequestError struct{ Field, Reason string }
+type RequestError struct {
+	Field, Reason string
+	// Offer, if not 0, is the length of a shorter time range that should not be refused.
+	Offer time.Duration
+}
 
 func (e *RequestError) Error() string { return e.Field + ": " + e.Reason }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"time"
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
@@ -27,7 +28,7 @@ func (p *process) buildIncidents(context.Context) error {
 		Querier: frontend.InEnvironment(call.To(p.duties.querier)), Store: p.store, Clock: p.clock, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, QueryOffset: cfg.QueryOffset,
 		RetentionIsSet: p.c.Origin("limits.findings.retention") != "", RetentionDelay: p.c.Compactor.RetentionRulesDelay,
 		Notifier: p.notifications, ExternalLabels: cfg.ExternalLabels, Logger: p.component("findings"), Registerer: p.reg,
-		MaxMetricsRange: p.c.Querier.MaxMetricsRange,
+		MaxMetricsRange: p.c.Querier.BackgroundRange(),
 		Traffic:         func(id tenant.ID) traffic.Rules { return traffic.RulesOf(p.limits, id) },
 		Link:            func(id tenant.ID, incident string) string { return cfg.UIOf(id) + page + incident },
 		Tombstones: func(ctx context.Context, id tenant.ID) (out []incidents.Tombstone, _ error) {
@@ -45,9 +46,10 @@ func (p *process) buildIncidents(context.Context) error {
 	return p.runDuty("limits.findings", func(ctx context.Context) { p.incidents.Run(ctx, p.duties.Runner) })
 }
 
-// events supplies PromQL with the stored incidents, and with the deployments that a querier shows.
-func (p *process) events(q rollups.Source) promeval.Events {
-	return eventseries.Source{Querier: q, Incidents: p.storedFindings, Limits: p.limits, MaxMetricsRange: p.c.Querier.MaxMetricsRange}.Events
+// events supplies PromQL with the stored incidents, and with the deployments that a querier shows. most is the
+// longest range of their queries, or 0.
+func (p *process) events(q rollups.Source, most time.Duration) promeval.Events {
+	return eventseries.Source{Querier: q, Incidents: p.storedFindings, Limits: p.limits, MaxMetricsRange: most}.Events
 }
 
 // storedFindings fails until the store is known to belong to this process.

@@ -27,6 +27,7 @@ var intendedBreaks = map[string]string{
 	"chart value .frontend":              "it has publishWithoutLogin, so that no traces are published by accident",
 
 	"key compactor.upgrade_rate_bytes":         "old blocks, which queries must scan, are rewritten in hours instead of days",
+	"key querier.max_metrics_range":            "the cost of a query limits it, and not its range",
 	"key querier.names_lookback":               "a service is listed as long as it has stored spans",
 	"key frontend.zipkin_cors_allowed_origins": "the pages of other sites can no longer read all traces",
 

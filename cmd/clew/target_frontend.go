@@ -84,7 +84,7 @@ func (p *process) buildFrontend(context.Context) error {
 
 // prometheusAPI returns the handler of the Prometheus API.
 func (p *process) prometheusAPI(q frontend.FullQuerier, o frontend.Options) http.Handler {
-	return promapi.New(p.c.Frontend, q, o, promapi.Options{Events: p.events(frontend.Instrument(q)), Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
+	return promapi.New(p.c.Frontend, q, o, promapi.Options{Events: p.events(frontend.Instrument(q), o.MaxMetricsRange), Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
 }
 
 // mountAPI routes paths under prefix, or under base plus prefix, to api. All other paths go to other.

@@ -19,12 +19,12 @@ func (p *process) buildRuler(context.Context) (err error) {
 	cfg := p.c.RulerConfig()
 	o := ruler.Options{Querier: frontend.InEnvironment(call.To(p.duties.querier)), InEnvironment: inEnvironment,
 		PromQL: p.c.Frontend.PromQL, Memory: p.queryMemory(), Limits: p.limits, Store: p.store, Clock: p.clock, Multitenancy: p.c.Multitenancy,
-		MaxMetricsRange: p.c.Querier.MaxMetricsRange, JaegerUI: p.c.UI.Path != "", Notifier: p.notifications, Logger: p.component("ruler"), Registerer: p.reg,
+		MaxMetricsRange: p.c.Querier.BackgroundRange(), JaegerUI: p.c.UI.Path != "", Notifier: p.notifications, Logger: p.component("ruler"), Registerer: p.reg,
 		Origin: p.c.Origin, RetentionDelay: p.c.Compactor.RetentionRulesDelay,
 		// Stored rules share the topic of limits.
 		Notify: p.notifier(ring.LimitsChanged), StoreProblem: func() error { return p.storeProblem("rules") },
 		MayMigrate: func() bool { return p.writes.Writes().MayMigrate() }}
-	o.Events = p.events(o.Querier)
+	o.Events = p.events(o.Querier, o.MaxMetricsRange)
 	if o.Retention, err = p.shortestRetention("ruler"); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/releasecheck"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -25,9 +26,7 @@ import (
 const (
 	// Without a start, a check looks for the version in checkRange, and for its baseline in up to baselineRange.
 	checkRange, baselineRange = 2 * time.Hour, 24 * time.Hour
-	// maxCheckRange bounds the minutes that a check holds in memory.
-	maxCheckRange            = 7 * 24 * time.Hour
-	defaultWarmUp, maxWarmUp = time.Minute, time.Hour
+	defaultWarmUp, maxWarmUp  = time.Minute, time.Hour
 	// defaultCheckTimeout is below the 10 seconds after which Argo Rollouts and Flagger give up.
 	defaultCheckTimeout = 8 * time.Second
 	maxWebhookBytes     = 64 << 10
@@ -67,7 +66,7 @@ func (a *api) runCheck(r *http.Request, t tenant.ID, req releasecheck.Request, t
 	}
 	ctx, cancel := context.WithTimeout(frontend.AllEnvironments(r.Context()), timeout)
 	defer cancel()
-	found, err := releasecheck.Check(ctx, a.q, t, req)
+	found, err := a.checkNewest(ctx, t, req)
 	switch {
 	case err != nil && ctx.Err() != nil && r.Context().Err() == nil:
 		found = releasecheck.NoVerdict("The check took longer than " + timeout.String() + ". Ask again, or raise timeout.")
@@ -78,6 +77,39 @@ func (a *api) runCheck(r *http.Request, t tenant.ID, req releasecheck.Request, t
 	}
 	found.TimedOut = found.TimedOut || err != nil && ctx.Err() != nil
 	return found
+}
+
+// checkNewest looks beyond the newest day of a range only for a version or a baseline that it has not found there.
+func (a *api) checkNewest(ctx context.Context, t tenant.ID, whole releasecheck.Request) (*releasecheck.Answer, error) {
+	lacksSide := func(found *releasecheck.Answer) bool { return found.Baseline == nil }
+	reach := a.fe.Reach(a.q, t, whole.Earliest, whole.End)
+	reach.Patience = 0.9 // without a side there is no verdict to wait with
+	return frontend.Extend(ctx, reach, func(ctx context.Context, most time.Duration) (*releasecheck.Answer, *storage.Completeness, error) {
+		req := newestOf(whole, most)
+		found, err := releasecheck.Check(ctx, a.q, t, req)
+		if err != nil {
+			return nil, nil, err
+		}
+		if lacksSide(found) && most > 0 && whole.End.Sub(whole.Earliest) > most {
+			found.Reasons = append(found.Reasons, releasecheck.Reason{Verdict: releasecheck.Unknown, Of: "data",
+				Text: "The check could read only the calls since " + req.Earliest.UTC().Format(time.RFC3339) + ". To check an earlier rollout, set end."})
+		}
+		return found, &found.Completeness, nil
+	}, lacksSide)
+}
+
+// newestOf cuts a request to its newest part, if limit is not 0. Rounding to minutes must not take a query beyond it.
+func newestOf(req releasecheck.Request, limit time.Duration) releasecheck.Request {
+	longest := req.End.Sub(time.Unix(0, 0))
+	if limit > 0 {
+		longest = min(longest, max(limit-2*time.Minute, time.Second))
+	}
+	for _, start := range []*time.Time{&req.Start, &req.Earliest} {
+		if req.End.Sub(*start) > longest {
+			*start = req.End.Add(-longest)
+		}
+	}
+	return req
 }
 
 // refuseUnknown returns an error for a parameter that a check does not have. With a misspelt one, it would pass a
@@ -147,19 +179,7 @@ func (a *api) checkRequest(v url.Values, t tenant.ID) (req releasecheck.Request,
 	if v.Get("start") == "" {
 		req.Start, req.Earliest = req.End.Add(-checkRange), req.End.Add(-baselineRange)
 	}
-	// Rounding to minutes must not take a query beyond a limit of the tenant.
-	longest := min(maxCheckRange, req.End.Sub(time.Unix(0, 0)))
-	for _, limit := range []time.Duration{req.MaxRange, a.fe.MaxMetricsRange(t), a.fe.MaxRollupRange(t)} {
-		if limit > 0 {
-			longest = min(longest, max(limit-2*time.Minute, time.Second))
-		}
-	}
-	for _, start := range []*time.Time{&req.Start, &req.Earliest} {
-		if req.End.Sub(*start) > longest {
-			*start = req.End.Add(-longest)
-		}
-	}
-	return req, nil
+	return newestOf(req, req.MaxRange), nil
 }
 
 // webhookStatus is all that Flagger reads of an answer. It retries after 429 or 5xx, and then drops the body.

@@ -98,6 +98,7 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
 	if err != nil {
 		var msg string
 		code, msg = a.fe.Status(r, err)
+		frontend.SetErrorHeaders(w.Header(), err)
 		body, _ = json.Marshal(map[string]string{"error": msg}) // strings never fail
 	}
 	w.Header().Set("Content-Type", "application/json")

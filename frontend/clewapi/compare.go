@@ -1,6 +1,7 @@
 package clewapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/tracediff"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/pasted"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -87,7 +89,7 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 			return a.overrulesWithin(ctx, t, within, &out.answer, service)
 		}
 		finder.MaxRange, finder.MaxResults = a.fe.SearchLimits(t)
-		if most := a.fe.MaxMetricsRange(t); most > 0 && (finder.MaxRange == 0 || most < finder.MaxRange) {
+		if most := cmp.Or(a.fe.MaxMetricsRange(t), plan.UsualRange); finder.MaxRange == 0 || most < finder.MaxRange {
 			finder.MaxRange = most
 		}
 		if out.Typical, err = finder.FindTypical(ctx, first, req.ago); err != nil {

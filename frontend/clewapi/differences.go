@@ -77,6 +77,8 @@ type countedValues struct {
 	Start  int64 `json:"start"`
 	End    int64 `json:"end"`
 	Sample bool  `json:"sample,omitempty"`
+
+	wantsMore bool // the sample would have begun earlier in a longer range
 }
 
 type frequentValuesAnswer struct {
@@ -102,9 +104,31 @@ func (a *api) frequentValues(r *http.Request, t tenant.ID) (answerer, error) {
 }
 
 // countValues counts the values of the spans that a pipeline selects. most is as for differences.FindFrequent.
-func (a *api) countValues(ctx context.Context, t tenant.ID, pipeline string, within storage.TimeRange, most float64, out *answer) (values countedValues, err error) {
+func (a *api) countValues(ctx context.Context, t tenant.ID, pipeline string, within storage.TimeRange, most float64, out *answer) (countedValues, error) {
+	type counted struct {
+		values countedValues
+		answer
+	}
+	reach := a.fe.Reach(a.q, t, time.Unix(0, int64(within.Start)), time.Unix(0, int64(within.End)))
+	got, err := frontend.Extend(ctx, reach, func(ctx context.Context, longest time.Duration) (_ *counted, _ *storage.Completeness, err error) {
+		c := &counted{}
+		c.values, err = a.countNewestValues(ctx, t, pipeline, within, uint64(longest), most, &c.answer)
+		return c, &c.completeness, err
+	}, func(c *counted) bool { return c.values.wantsMore })
+	if err != nil {
+		return countedValues{}, err
+	}
+	out.addCompleteness(&got.completeness)
+	for _, lack := range got.Lacks {
+		out.Lacks.Add(lack)
+	}
+	out.reader = cmp.Or(got.reader, out.reader)
+	return got.values, nil
+}
+
+// countNewestValues is countValues for the newest part of a range, of at most so many nanoseconds unless that is 0.
+func (a *api) countNewestValues(ctx context.Context, t tenant.ID, pipeline string, within storage.TimeRange, longest uint64, most float64, out *answer) (values countedValues, err error) {
 	start := within.Start
-	longest := uint64(a.fe.MaxMetricsRange(t))
 	if longest > 0 && within.End-start > longest {
 		start = within.End - longest
 	}
@@ -138,7 +162,7 @@ func (a *api) countValues(ctx context.Context, t tenant.ID, pipeline string, wit
 	out.addCompleteness(&found.Completeness.Completeness)
 	out.addTruncation(found.Completeness.Truncated)
 	isSample := start > within.Start || found.After > c.Start
-	return countedValues{Frequent: found, Start: int64((found.After + 1) / 1e6), End: int64(within.End / 1e6), Sample: isSample}, nil
+	return countedValues{Frequent: found, Start: int64((found.After + 1) / 1e6), End: int64(within.End / 1e6), Sample: isSample, wantsMore: found.After == c.Start}, nil
 }
 
 // addValues answers with the frequent values of a selection. exact is the result of count.

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -16,14 +18,20 @@ import (
 
 // countAll replaces the count of the newest spans by that of a metrics query, which has to hold none.
 func (c *spanCount) countAll(ctx context.Context, query string) error {
-	weighted, err := c.total(ctx, query, "count_over_time() with (extrapolate=true)")
+	limited := ctx
+	if within := c.list.within; within.End-within.Start > uint64(plan.UsualRange) { // countFromRollups must have time left
+		var cancel context.CancelFunc
+		limited, cancel = frontend.CancelAfter(ctx, frontend.TimeLeft(ctx)/2)
+		defer cancel()
+	}
+	weighted, err := c.total(limited, query, "count_over_time() with (extrapolate=true)")
 	if err == nil && !c.out.Sampled { // retention rules thin only the older spans
 		var stored float64
-		stored, err = c.total(ctx, query, "count_over_time()")
+		stored, err = c.total(limited, query, "count_over_time()")
 		c.out.Sampled = err == nil && math.Round(weighted) > stored
 	}
 	// The range may be one that only rollups can cover, or the query one that no function can follow.
-	if errors.As(err, new(*traceql.RequestError)) || errors.As(err, new(*traceql.Error)) {
+	if errors.As(err, new(*traceql.RequestError)) || errors.As(err, new(*traceql.Error)) || err != nil && limited.Err() != nil && ctx.Err() == nil {
 		return c.countFromRollups(ctx)
 	}
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/releasecheck"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -34,10 +35,13 @@ type deploymentsAnswer struct {
 }
 
 // deployments returns the versions that appeared, in all services or in one. It reads the spans of blocks
-// without summaries, so querier.max_metrics_range applies.
+// without summaries, so it may cover only the newest part of the range.
 func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
+	return a.farthest(r, t, a.newestDeployments)
+}
+
+func (a *api) newestDeployments(r *http.Request, t tenant.ID, most time.Duration) (answerer, error) {
 	v := r.URL.Query()
-	most := a.fe.MaxMetricsRange(t)
 	start, end, shortened, err := a.newestRange(v, most)
 	if err != nil {
 		return nil, err
@@ -90,7 +94,15 @@ func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	most := a.fe.MaxMetricsRange(t)
+	out, err := a.farthest(r, t, a.newestVersions)
+	if err == nil && (checks || v.Get("check") == "") {
+		a.checkVersions(r, t, out.(*versionsAnswer))
+	}
+	return out, err
+}
+
+func (a *api) newestVersions(r *http.Request, t tenant.ID, most time.Duration) (answerer, error) {
+	v := r.URL.Query()
 	w, shortened, err := a.window(v, t, most)
 	if err != nil {
 		return nil, err
@@ -119,7 +131,7 @@ func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	// The samples only order the versions, so neither their errors nor their readers' caveats concern the answer.
 	_ = versions.FindAges(r.Context(), w.From, func(ctx context.Context, from, to rollups.Minute) ([]rollups.Series, error) {
-		sample := servicemap.Window{From: from, To: to, Step: 1}.Newest(most)
+		sample := servicemap.Window{From: from, To: to, Step: 1}.Newest(cmp.Or(most, plan.UsualRange))
 		got, err := readTotals(ctx, reader.Fork(a.q), t, sample, *requests[0], &answer{})
 		return ofOneService(profile.Service, got), err
 	})
@@ -130,9 +142,6 @@ func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
 	for i := range list {
 		restrictQuery(r.Context(), &list[i].Query)
 		out.Versions[i].Version = list[i]
-	}
-	if checks || v.Get("check") == "" {
-		a.checkVersions(r, t, out)
 	}
 	return out, nil
 }
@@ -162,6 +171,10 @@ func (a *api) checkVersions(r *http.Request, t tenant.ID, out *versionsAnswer) {
 	isMixed := slices.ContainsFunc(out.Versions, func(v checkedVersion) bool { return v.Environment != out.Versions[0].Environment })
 	for _, v := range due {
 		params.Set("version", v.Name)
+		params.Del("start")
+		if first := time.UnixMilli(v.First); time.UnixMilli(out.End).Sub(first) > baselineRange {
+			params.Set("start", first.Add(-checkRange).UTC().Format(time.RFC3339))
+		}
 		req, err := a.checkRequest(params, t)
 		if err != nil {
 			v.Check = releasecheck.NoVerdict("The version cannot be checked: " + err.Error())

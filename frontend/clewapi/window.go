@@ -3,12 +3,15 @@ package clewapi
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"net/url"
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -19,7 +22,7 @@ type counted struct {
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
 	Step  int64 `json:"step"`
-	// Shortened is set if the requested range exceeds the limit, so only its most recent part is covered.
+	// Shortened is set if the requested range exceeds a limit or costs too much, so only its most recent part is covered.
 	Shortened bool `json:"shortened,omitempty"`
 }
 
@@ -34,6 +37,21 @@ func (a *api) newestRange(v url.Values, most time.Duration) (start, end time.Tim
 		return end.Add(-most), end, true, nil
 	}
 	return start, end, false, err
+}
+
+// farthest answers a request for as much of its time range as the budgets allow. See frontend.Asking for ask.
+func (a *api) farthest(r *http.Request, t tenant.ID, ask func(r *http.Request, t tenant.ID, most time.Duration) (answerer, error)) (answerer, error) {
+	start, end, err := a.timeRange(r.URL.Query())
+	if err != nil {
+		return nil, err
+	}
+	return frontend.Farthest(r.Context(), a.fe.Reach(a.q, t, start, end), func(ctx context.Context, most time.Duration) (answerer, *storage.Completeness, error) {
+		out, err := ask(r.WithContext(ctx), t, most)
+		if err != nil {
+			return nil, nil, err
+		}
+		return out, &out.base().completeness, nil
+	})
 }
 
 // window returns the time that is counted for a request. Every route that counts calls or errors must use it, so

@@ -60,19 +60,36 @@ func (s Source) incidents(ctx context.Context, id tenant.ID, r promeval.EventReq
 	return events, notes, err
 }
 
-func (s Source) deployments(ctx context.Context, id tenant.ID, r promeval.EventRequest) (events []promeval.Event, notes promeval.Notes, err error) {
+func (s Source) deployments(ctx context.Context, id tenant.ID, r promeval.EventRequest) ([]promeval.Event, promeval.Notes, error) {
+	type found struct {
+		events []promeval.Event
+		notes  promeval.Notes
+	}
+	reach := frontend.Reach{Querier: s.Querier, Tenant: id, Start: r.Start, End: r.End, Limit: cmp.Or(s.Limits.Of(id).Query.MaxMetricsRange, s.MaxMetricsRange)}
+	got, err := frontend.Farthest(ctx, reach, func(ctx context.Context, most time.Duration) (found, *storage.Completeness, error) {
+		events, notes, err := s.newestDeployments(ctx, id, r, most)
+		// Grafana's steps add a little to a range that equals the limit, and that is not worth a warning.
+		if most > 0 && r.End.Sub(r.Start) > most+most/100 {
+			text := fmt.Sprintf("%s has only the last %s of the range, because it reads spans", promeval.MetricDeployment, model.Duration(most))
+			if reach.Limit > 0 {
+				text += " (querier.max_metrics_range)"
+			}
+			notes.Warnings = append(notes.Warnings, text)
+		}
+		return found{events, notes}, &notes.Completeness, err
+	})
+	return got.events, got.notes, err
+}
+
+// newestDeployments reads the newest part of a range, of at most some length unless that is 0.
+func (s Source) newestDeployments(ctx context.Context, id tenant.ID, r promeval.EventRequest, most time.Duration) (events []promeval.Event, notes promeval.Notes, err error) {
 	reader := servicemap.MarkReader{
 		Source: s.Querier, Tenant: id, Rules: traffic.RulesOf(s.Limits, id),
-		MaxRange: cmp.Or(s.Limits.Of(id).Query.MaxMetricsRange, s.MaxMetricsRange),
+		MaxRange: most,
 		OnRead:   func(c *storage.Completeness) { notes.Completeness = storage.MergeCompleteness(&notes.Completeness, c) },
 	}
 	start := r.Start
-	// Grafana's steps add a little to a range that equals the limit, and that is not worth a warning.
-	if most := reader.MaxRange; most > 0 && r.End.Sub(start) > most+most/100 {
-		const text = "%s has only the last %s of the range, because it reads spans (querier.max_metrics_range)"
-		notes.Warnings = append(notes.Warnings, fmt.Sprintf(text, promeval.MetricDeployment, model.Duration(most)))
-	}
-	if most := reader.MaxRange; most > 0 && r.End.Sub(start) > most {
+	if most > 0 && r.End.Sub(start) > most {
 		start = r.End.Add(-most)
 	}
 	w := reader.Window(start, r.End, time.Now(), markPoints)

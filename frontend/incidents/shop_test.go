@@ -79,7 +79,7 @@ func inShop(t *testing.T, seed uint64, test func(*testing.T, *shop)) {
 		notifier, _ := notify.New(notify.Options{})
 		s.Keeper = New(DefaultConfig(), Options{
 			Store: store, Notifier: notifier, Link: func(tenant.ID, string) string { return "" },
-			MaxMetricsRange: querier.DefaultConfig().MaxMetricsRange,
+			MaxMetricsRange: new(querier.DefaultConfig()).BackgroundRange(),
 			Limits:          func(tenant.ID) *limits.Limits { return &limits.Limits{Findings: s.limits} },
 			Tombstones:      func(context.Context, tenant.ID) ([]Tombstone, error) { return s.stones, nil },
 		})

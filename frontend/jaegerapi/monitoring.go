@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -100,16 +101,39 @@ func (a *api) askServices(ctx context.Context, id tenant.ID, what *monitored, q 
 	return got, err
 }
 
+// askNewest is askMonitored for the parameters of a request. A step of whole minutes covers the whole range, from
+// rollups. Any other reads spans, and covers as much as the budgets allow.
+func (a *api) askNewest(ctx context.Context, id tenant.ID, what *monitored, v url.Values) (*monitorRequest, *traceql.MetricsAnswer, error) {
+	type asked struct {
+		request *monitorRequest
+		answer  *traceql.MetricsAnswer
+	}
+	now, limit := a.now(), a.fe.MaxRollupRange(id)
+	whole, err := newMonitorRequest(v, now, limit, limit)
+	if err != nil {
+		return nil, nil, err
+	}
+	reach := a.fe.Reach(a.ql, id, whole.first, whole.last)
+	if whole.step%time.Minute == 0 {
+		reach.Start = reach.End // there is nothing to extend
+	}
+	got, err := frontend.Farthest(ctx, reach, func(ctx context.Context, most time.Duration) (asked, *storage.Completeness, error) {
+		q, _ := newMonitorRequest(v, now, most, limit) // the parameters are valid
+		q.weighted = a.fe.Weighted(ctx, a.ql, id, rollups.Of(q.first.Add(-q.ratePer)), rollups.Of(q.last)+1)
+		answer, err := a.askMonitored(ctx, id, what, q)
+		if err != nil {
+			return asked{}, nil, err
+		}
+		return asked{q, answer}, &answer.Completeness.Completeness, nil
+	})
+	return got.request, got.answer, err
+}
+
 // monitor returns the handler of one metric.
 func (a *api) monitor(what *monitored) frontend.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		id := frontend.TenantOf(r)
-		q, err := newMonitorRequest(r.URL.Query(), a.now(), a.fe.MaxMetricsRange(id), a.fe.MaxRollupRange(id))
-		if err != nil {
-			return err
-		}
-		q.weighted = a.fe.Weighted(r.Context(), a.ql, id, rollups.Of(q.first.Add(-q.ratePer)), rollups.Of(q.last)+1)
-		got, err := a.askMonitored(r.Context(), id, what, q)
+		q, got, err := a.askNewest(r.Context(), id, what, r.URL.Query())
 		if err != nil {
 			return err
 		}

@@ -42,11 +42,25 @@ func (a *api) exemplars(ctx context.Context, r *request) (*answer, error) {
 	if err != nil {
 		return nil, frontend.BadParam("query", "%v", err)
 	}
-	var notes promeval.Notes
-	start, end, err := a.exemplarRange(r, &notes)
+	start, end, err := exemplarRange(r)
 	if err != nil {
 		return nil, err
 	}
+	return frontend.Farthest(ctx, a.fe.Reach(a.ql, r.tenant, start, end), func(ctx context.Context, most time.Duration) (*answer, *storage.Completeness, error) {
+		var notes promeval.Notes
+		from := start
+		for _, most := range []time.Duration{most, a.limits.Of(r.tenant).Query.MaxRange} {
+			if most > 0 && end.Sub(from) > most {
+				from, notes.Infos = end.Add(-most), []string{fmt.Sprintf("exemplars are those of the last %s of the time: spans are read for them", most)}
+			}
+		}
+		list, err := a.findExemplars(ctx, r, expr, from, end, &notes)
+		return listOf(list, 0, notes, writeExemplars), &notes.Completeness, err
+	})
+}
+
+// findExemplars returns the exemplars of all selectors of an expression, by series.
+func (a *api) findExemplars(ctx context.Context, r *request, expr parser.Expr, start, end time.Time, notes *promeval.Notes) (_ []*exemplarSeries, err error) {
 	found, answers := map[string]*exemplarSeries{}, map[string]*traceql.MetricsAnswer{}
 	metrics := &a.limits.Of(r.tenant).Metrics
 	builtIn := promeval.LabelsOf(expr, metrics)
@@ -66,13 +80,11 @@ func (a *api) exemplars(ctx context.Context, r *request) (*answer, error) {
 			s.collect(found, got.Series, matchers, start, end)
 		}
 	}
-	list := slices.SortedFunc(maps.Values(found), func(a, b *exemplarSeries) int { return labels.Compare(a.labels, b.labels) })
-	return listOf(list, 0, notes, writeExemplars), nil
+	return slices.SortedFunc(maps.Values(found), func(a, b *exemplarSeries) int { return labels.Compare(a.labels, b.labels) }), nil
 }
 
-// exemplarRange returns the time range to read spans from. It is shortened if the graph's range exceeds
-// the limit for reading spans.
-func (a *api) exemplarRange(r *request, notes *promeval.Notes) (start, end time.Time, err error) {
+// exemplarRange returns the time range of a request for exemplars.
+func exemplarRange(r *request) (start, end time.Time, err error) {
 	if start, end, err = boundsParams(r.params); err != nil {
 		return start, end, err
 	}
@@ -81,11 +93,6 @@ func (a *api) exemplarRange(r *request, notes *promeval.Notes) (start, end time.
 	}
 	if start.IsZero() {
 		start = end.Add(-time.Hour)
-	}
-	for _, most := range []time.Duration{a.fe.MaxMetricsRange(r.tenant), a.limits.Of(r.tenant).Query.MaxRange} {
-		if most > 0 && end.Sub(start) > most {
-			start, notes.Infos = end.Add(-most), []string{fmt.Sprintf("exemplars are those of the last %s of the time: spans are read for them", most)}
-		}
 	}
 	return start, end, nil
 }

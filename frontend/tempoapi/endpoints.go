@@ -26,12 +26,11 @@ type answer struct {
 // partial results periodically.
 type endpoint func(ctx context.Context, a *api, who tenant.ID, v url.Values, progress func(tempopb.Answer)) (answer, error)
 
-// run calls an endpoint and charges the result to the request's memory budget. It converts errors about
-// the request to errors that name the parameter.
+// run calls an endpoint and charges the result to the request's memory budget.
 func (a *api) run(ctx context.Context, q endpoint, who tenant.ID, v url.Values, progress func(tempopb.Answer)) (answer, error) {
 	got, err := q(ctx, a, who, v, progress)
 	if err != nil {
-		return got, badRequest(err)
+		return got, err
 	}
 	return got, memory.Of(ctx).Keep(got.bytes)
 }

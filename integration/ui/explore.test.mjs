@@ -292,3 +292,21 @@ test('nothing, then live; failed, loading, incomplete', async (t) => {
   await page.getByText('This result is incomplete.').waitFor();
   await counted(page, /^600 spans · 150 failed$/);
 });
+
+test('a range of two weeks is answered, and one that costs too much offers a shorter one', async (t) => {
+  const page = await open(t, { q: `${lab} | count_over_time() by (span.size)`, lookback: '14d' }, undefined, /400/);
+  assert.equal(await page.getByText(/Could not load/).count(), 0);
+
+  const body = 'parameter start: the time range has more spans than this query can read in time (frontend.query_timeout); try the last 3 days of the range';
+  await page.route('**/query_range?*', (route) => {
+    const asked = new URL(route.request().url()).searchParams;
+    const isLong = Date.parse(asked.get('end')) - Date.parse(asked.get('start')) > 3 * 86_400_000;
+    return isLong ? route.fulfill({ status: 400, body, headers: { 'clew-shorter-range': '3d' } }) : route.continue();
+  });
+  await page.reload();
+  await page.getByText('the time range is too long for this query').first().waitFor();
+  await page.getByRole('link', { name: 'Show the last 3 days' }).first().click();
+  await page.waitForURL(/lookback=3d/);
+  await page.getByText('the time range is too long for this query').first().waitFor({ state: 'detached' });
+  assert.match(new URL(page.url()).searchParams.get('q'), /by \(span\.size\)/);
+});

@@ -137,8 +137,6 @@ async function exploreCharts(range) {
   const rates = await chart('rate() by (resource.service.name) with (extrapolate=true)');
   assert.deepEqual(Object.keys(rates).map((name) => count(byService[name])), Object.values(byService).map(count).sort((a, b) => b - a));
   for (const [name, row] of Object.entries(rates)) assertNumber(row.Mean, count(byService[name]) / (range.to - range.from) * second, `rate of ${name}`);
-  // A query of attributes covers at most a day.
-  if (range.to - range.from > day) return;
 
   const byUser = groups(requestsIn(range), (s) => s.tags.user);
   const [users] = Object.values(await chart('count_distinct_over_time(span.user)'));

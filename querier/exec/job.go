@@ -97,6 +97,8 @@ type Job[A Aggregator[A]] struct {
 	forks forks[A]
 	turns chan struct{} // limits the large forks that are in use
 
+	forecast *snapshot.Forecast // of the pass
+
 	progressMu sync.Mutex // one goroutine at a time reports progress
 	progress   *snapshot.Progress
 
@@ -158,6 +160,7 @@ func (j *Job[A]) pass(ctx context.Context) (again bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	j.forecast = s.NewForecast(ctx, left, plan.Scans(j.Needs, s.Rules))
 	if err := j.rounds(ctx, left); err != nil {
 		return false, err
 	}

@@ -96,6 +96,7 @@ func (j *Job[A]) addPartial(ctx context.Context, v view.View, p *Partial[A]) err
 
 // addCached adds a partial aggregate from the cache.
 func (j *Job[A]) addCached(ctx context.Context, v view.View, p *Partial[A]) error {
+	j.forecast.Skip(v.Source)
 	err := j.Set.Step(ctx, plan.Cached.StepName(), v.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
 		step.Spans = p.Spans
 		return j.addPartial(ctx, v, p)
@@ -146,6 +147,9 @@ func (j *Job[A]) aggregate(ctx context.Context, r reading, to *forks[A]) (seen S
 		}
 		return err
 	})
+	if ok && err == nil {
+		j.forecast.Count(r.Source)
+	}
 	if ok || err != nil {
 		return seen, err
 	}
@@ -176,6 +180,7 @@ func (j *Job[A]) scan(ctx context.Context, r reading, to *forks[A]) (seen Seen, 
 		}
 		step.Spans = seen.Spans
 		snapshot.ExpectTraces(ctx, s.Sources[r.Source].Handle)
+		j.forecast.Begin(r.Source, view.SpansOf(batches), j.Empty.Bytes)
 		sc := &scanning[A]{Job: j, view: r.View, batches: batches, to: to}
 		sc.processors = make(chan struct{}, runtime.GOMAXPROCS(0))
 		sc.prefetch = snapshot.NewPrefetch(view.SpansOf(batches), func(ctx context.Context, n int) []storage.Field {
@@ -236,6 +241,9 @@ func (s *scanning[A]) read(ctx context.Context, from, to int, pushdown bool) err
 		}
 		return err
 	})
+	if err == nil {
+		err = s.forecast.Advance(s.view.Source, float64(to-from)/float64(len(s.batches)))
+	}
 	if err != nil {
 		return err
 	}

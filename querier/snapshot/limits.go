@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
@@ -42,18 +43,27 @@ func (s *Snapshot) isFarFromReadLimit() bool {
 // exempt bytes do not count: a search has one allowance to find traces and another to read their
 // spans, so that it can always return what it found. It is safe for concurrent use.
 func (s *Snapshot) CheckReadLimit(exempt, more int64) error {
-	most, key := s.readLimit()
+	most, _ := s.readLimit()
 	read := s.BytesRead() - exempt
 	if read+more <= int64(most) {
 		return nil
 	}
+	return s.overReadLimit(read)
+}
+
+func (s *Snapshot) overReadLimit(read int64) error {
+	most, key := s.readLimit()
 	s.Report.OverLimit(s.Tenant, reasons.QueryReadBytes, key)
 	soFar := fmt.Sprintf(", %s of them so far", setting.Bytes(read))
 	if s.reader != nil {
 		soFar = ""
 	}
-	return &ReadLimitError{&traceql.RequestError{Field: "q", Reason: fmt.Sprintf("would read more than %s (%s)%s; use a shorter time range, or filter by attributes that fewer spans have",
-		most, key, soFar)}}
+	var fits time.Duration
+	if s.forecast != nil {
+		fits = s.forecast.fits()
+	}
+	reason := fmt.Sprintf("would read more than %s (%s)%s; use a shorter time range, or filter by attributes that fewer spans have", most, key, soFar)
+	return &ReadLimitError{s.refusal("q", reason, fits)}
 }
 
 // ReportMemoryLimit counts and logs that the query exceeded querier.max_memory_bytes.
@@ -65,7 +75,7 @@ func (s *Snapshot) ReportMemoryLimit() {
 // for the limit and its key.
 func (s *Snapshot) OverMemoryLimit(field, format string) error {
 	s.ReportMemoryLimit()
-	return &traceql.RequestError{Field: field, Reason: fmt.Sprintf(format, fmt.Sprintf("%s (querier.max_memory_bytes)", s.MaxMemoryBytes))}
+	return s.refusal(field, fmt.Sprintf(format, fmt.Sprintf("%s (querier.max_memory_bytes)", s.MaxMemoryBytes)), 0)
 }
 
 // MaxTraceSpans is how many spans a split trace may have. Joining takes about 128 bytes for each.

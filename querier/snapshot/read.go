@@ -140,6 +140,9 @@ func (s *Snapshot) fail(i int32, f storage.FailedSource) {
 	if src.Entry != nil {
 		f.Block = src.Entry.ID
 	}
+	if f.MayBeHealthy() {
+		f.Offer = s.offerWithout(src)
+	}
 	src.Failed, src.failure = true, &f
 	s.failures++
 	s.Completeness.Failed = append(s.Completeness.Failed, f)

@@ -80,6 +80,8 @@ type Request struct {
 	Kind    string    // label of the query in metrics
 	Shard   storage.Shard
 	Explain bool
+	// IsLong says that the query aggregates more than plan.UsualRange, and is refused if a Forecast finds its scan too costly.
+	IsLong bool
 }
 
 // Snapshot is the sources of one query. One goroutine owns it. The functions that Read calls run
@@ -103,6 +105,9 @@ type Snapshot struct {
 	logged       int // how many of Completeness.Failed the ingesters have logged already
 	failures     int
 	tooLarge     int // how often a trace was too large to be handled as a whole
+
+	within   *storage.TimeRange // the first that InRange has got
+	forecast *Forecast          // nil unless the query aggregates
 
 	outdated outdated
 	share    share

@@ -73,6 +73,9 @@ func BoundsOf(p *manifest.Part) storage.Bounds {
 // InRange adds the blocks that can have spans in a time range. It returns all sources that can,
 // ordered by their newest trace, newest first.
 func (s *Snapshot) InRange(within storage.TimeRange) []int32 {
+	if s.within == nil {
+		s.within = &within
+	}
 	before := len(s.Sources)
 	s.addOf(s.EntriesIn(within), func(_ *manifest.Entry, p *manifest.Part, _ bool) bool {
 		return Extent{p.MinStart, p.MaxStart}.In(within)

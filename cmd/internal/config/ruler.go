@@ -50,5 +50,5 @@ func (c *Config) checkRuleFiles() (report []string, err error) {
 	}
 	cfg := c.RulerConfig()
 	l, _ := limits.New(c.Limits, limits.Options{}) // ValidateFiles reports errors in the limits
-	return cfg.CheckFiles(ruler.Options{Multitenancy: c.Multitenancy, Limits: l, PromQL: c.Frontend.PromQL, MaxMetricsRange: c.Querier.MaxMetricsRange})
+	return cfg.CheckFiles(ruler.Options{Multitenancy: c.Multitenancy, Limits: l, PromQL: c.Frontend.PromQL, MaxMetricsRange: c.Querier.BackgroundRange()})
 }

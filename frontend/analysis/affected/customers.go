@@ -21,7 +21,7 @@ const (
 	worstCustomers = 10
 	// rankedValues are read for it, because one customer may be in several arrays, or be a number and a string.
 	rankedValues = 200
-	// longestRead is the default of querier.max_metrics_range.
+	// longestRead bounds the cost, because the customers of a lasting incident are counted again and again.
 	longestRead = 24 * time.Hour
 )
 

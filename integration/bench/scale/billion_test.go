@@ -88,7 +88,7 @@ func TestJudge(t *testing.T) {
 }
 
 func TestPagesNeedWholeAnswers(t *testing.T) {
-	const limited = `{"error": "is limited to 24h (querier.max_metrics_range): use a shorter time range"}`
+	const limited = `{"error": "the time range has more spans than this query can read in time; try the last 3 days of the range"}`
 	for _, c := range []struct {
 		body, completeness              string
 		refused, mayBeRefused, accepted bool

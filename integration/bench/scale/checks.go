@@ -178,15 +178,16 @@ func (b *Billion) checkFindings(body []byte, _ Interval) error {
 
 func (b *Billion) checkVersions(body []byte, in Interval) error {
 	var got struct {
-		Versions  []callFigures
-		Shortened bool
+		Versions   []callFigures
+		Shortened  bool
+		Start, End int64
 	}
 	if err := json.Unmarshal(body, &got); err != nil || len(got.Versions) > 1 {
 		return cmp.Or(err, fmt.Errorf("%d versions", len(got.Versions)))
 	}
 	got.Versions = append(got.Versions, callFigures{}) // a service without spans has no version
-	if got.Shortened {
-		in = atMostADay(in)
+	if got.Shortened {                                 // to whole days
+		in.Length = (time.Duration(got.End-got.Start) * time.Millisecond).Round(24 * time.Hour)
 	}
 	services, _ := b.data.Last(in.Length)
 	return got.Versions[0].check("the version", services[fortnight.Failing].Servers, services[fortnight.Failing].ServerErrors)

@@ -43,7 +43,7 @@ func queriesOf(database string) totalOf {
 func (b *Billion) checkCount(of totalOf) func([]byte, Interval) error { return b.countCheck(of, false) }
 
 // checkLimitedCount checks a count that needs spans. It may be a lower bound if a limit has stopped the counting, or if
-// querier.max_metrics_range refuses it.
+// its range costs too much.
 func (b *Billion) checkLimitedCount(of totalOf) func([]byte, Interval) error {
 	return b.countCheck(of, true)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// narrowed is the default of querier.max_metrics_range.
+	// narrowed is the longest range that is never refused for its time.
 	narrowed = 24 * time.Hour
 	// cellTime limits how long the visit of one cell is repeated.
 	cellTime = 3 * time.Second

@@ -103,8 +103,8 @@ func (b *Billion) ofColumn(request func(fortnight.Example) Question) Question {
 	return q
 }
 
-// tooLong is in the refusal of a metrics query that would read the spans of 14 days.
-const tooLong = "querier.max_metrics_range"
+// tooLong is in the refusal of a metrics query for which the spans of 14 days are too many.
+const tooLong = "; try the last "
 
 // orRefused lets a page get one refusal.
 func (q Question) orRefused(refusal string) Question {

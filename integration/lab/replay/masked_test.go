@@ -332,7 +332,7 @@ func (p *process) startSending(to *outside) {
 	p.must(err)
 	p.keeper = incidents.New(incidents.DefaultConfig(), incidents.Options{
 		Querier: p.querier, Store: store, Limits: p.limits.Of, Notifier: notifier, Logger: p.logger,
-		QueryOffset: rules.QueryOffset, MaxMetricsRange: queries.MaxMetricsRange,
+		QueryOffset: rules.QueryOffset, MaxMetricsRange: queries.BackgroundRange(),
 		Traffic:    func(id tenant.ID) traffic.Rules { return traffic.RulesOf(p.limits, id) },
 		Link:       func(id tenant.ID, incident string) string { return rules.UIOf(id) + "/incident/" + incident },
 		Tombstones: func(context.Context, tenant.ID) ([]incidents.Tombstone, error) { return nil, nil },

@@ -169,7 +169,7 @@ func (p *process) start() {
 	p.must(err)
 	p.keeper = incidents.New(incidents.DefaultConfig(), incidents.Options{
 		Querier: p.querier, Store: store, Limits: source.Of, Notifier: notifier, Logger: log,
-		QueryOffset: rules.QueryOffset, MaxMetricsRange: queries.MaxMetricsRange,
+		QueryOffset: rules.QueryOffset, MaxMetricsRange: queries.BackgroundRange(),
 		Traffic:    func(id tenant.ID) traffic.Rules { return traffic.RulesOf(source, id) },
 		Link:       func(id tenant.ID, incident string) string { return rules.UIOf(id) + "/incident/" + incident },
 		Tombstones: func(context.Context, tenant.ID) ([]incidents.Tombstone, error) { return nil, nil },

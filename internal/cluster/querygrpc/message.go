@@ -3,6 +3,7 @@ package querygrpc
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -90,12 +91,13 @@ func parseFilter(text string) (*traceql.Filter, error) {
 
 // failure is the wire form of an error.
 type failure struct {
-	Field, Reason string // of a *traceql.RequestError
-	Status        int    // of an error that has an HTTP status
-	Work          int64  // of a *plan.TooMuchWorkError
-	OtherManifest bool   `json:",omitempty"` // it is plan.ErrOtherManifest
-	Copies        bool   `json:",omitempty"` // it is plan.ErrDifferingCopies
-	Memory        bool   `json:",omitempty"` // it is a *traceql.MemoryError
+	Field, Reason string        // of a *traceql.RequestError
+	Status        int           // of an error that has an HTTP status
+	Work          int64         // of a *plan.TooMuchWorkError
+	OtherManifest bool          `json:",omitempty"` // it is plan.ErrOtherManifest
+	Copies        bool          `json:",omitempty"` // it is plan.ErrDifferingCopies
+	Memory        bool          `json:",omitempty"` // it is a *traceql.MemoryError
+	Offer         time.Duration `json:",omitempty"` // of a *traceql.RequestError
 	Text          string
 }
 
@@ -109,7 +111,7 @@ func failureOf(err error) failure {
 	case errors.As(err, &large):
 		f.Work = large.Work
 	case errors.As(err, &bad):
-		f.Field, f.Reason = bad.Field, bad.Reason
+		f.Field, f.Reason, f.Offer = bad.Field, bad.Reason, bad.Offer
 	case errors.As(err, &own):
 		f.Status = own.HTTPStatus()
 	}
@@ -130,7 +132,7 @@ func (f *failure) error() error {
 		return &traceql.MemoryError{RequestError: &traceql.RequestError{Field: f.Field, Reason: f.Reason}}
 	}
 	if f.Reason != "" {
-		return &traceql.RequestError{Field: f.Field, Reason: f.Reason}
+		return &traceql.RequestError{Field: f.Field, Reason: f.Reason, Offer: f.Offer}
 	}
 	if f.Status != 0 {
 		return &statusError{f.Status, f.Text}

@@ -65,7 +65,7 @@ func TestRequests(t *testing.T) {
 			}}}}},
 		}},
 		Next:         &traceql.Key{Start: 1, ID: trace.ID{3}},
-		Completeness: traceql.Completeness{Completeness: storage.Completeness{Ahead: time.Hour, Failed: []storage.FailedSource{{Name: "block 1", Reason: "gone", Kind: storage.FailureLimit, Block: [16]byte{1}}}}, Spans: 5, Oldest: 1},
+		Completeness: traceql.Completeness{Completeness: storage.Completeness{Ahead: time.Hour, Failed: []storage.FailedSource{{Name: "block 1", Reason: "gone", Kind: storage.FailureLimit, Block: [16]byte{1}, Offer: time.Hour}}}, Spans: 5, Oldest: 1},
 		Plan:         []traceql.PlanStep{{Step: "match", Bytes: 5}},
 	}
 	e := &echo{search: func(_ context.Context, id tenant.ID, got *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
@@ -114,9 +114,11 @@ func TestErrors(t *testing.T) {
 		return err
 	}
 
-	fail = func(context.Context) error { return &traceql.RequestError{Field: "q", Reason: "is too much"} }
+	fail = func(context.Context) error {
+		return &traceql.RequestError{Field: "q", Reason: "is too much", Offer: time.Hour}
+	}
 	var bad *traceql.RequestError
-	if err := ask(t.Context()); !errors.As(err, &bad) || bad.Field != "q" || bad.Reason != "is too much" {
+	if err := ask(t.Context()); !errors.As(err, &bad) || bad.Field != "q" || bad.Reason != "is too much" || bad.Offer != time.Hour {
 		t.Errorf("a bad request: %v", err)
 	}
 	fail = func(context.Context) error { panic("oh") }

@@ -3,6 +3,7 @@ package plan
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/clewtrace/clew/storage"
 )
@@ -103,6 +104,10 @@ type TooMuchWorkError struct{ Work int64 }
 func (e *TooMuchWorkError) Error() string {
 	return fmt.Sprintf("the query is as much work as scanning %d spans, and must be sharded", e.Work)
 }
+
+// UsualRange is the time range up to which a query reads spans without regard to the cost. A longer scan is refused as
+// soon as its budgets will not suffice. Work that repeats, or that a question can do without, keeps to it.
+const UsualRange = 24 * time.Hour
 
 // Cost estimates the work of a query with empty caches. Its unit is one span of the simplest scan, such as
 // rate() by service, which takes about 10 ns.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -91,8 +92,12 @@ func (q *query) fillGroup(ctx context.Context, parts []*part) error {
 		return q.fillModels(ctx, parts)
 	}
 	most, scanLimit := uint32(q.maxRange/time.Minute), uint32(0)
-	if parts[0].scans && q.maxSpansRange > 0 {
-		scanLimit = max(1, uint32(q.maxSpansRange/time.Minute))
+	if parts[0].scans {
+		scanLimit = max(1, uint32(cmp.Or(q.maxSpansRange, plan.UsualRange)/time.Minute))
+	}
+	// A long range goes to the Source whole, which then judges its cost. What a shorter range would read too, such as
+	// the history of a counter, goes in pieces that each have a budget.
+	if scanLimit > 0 && !parts[0].scansLong {
 		most = min(cmp.Or(most, scanLimit), scanLimit)
 	}
 	steps := pace{next: firstFineSteps, most: maxPoints}
@@ -100,7 +105,11 @@ func (q *query) fillGroup(ctx context.Context, parts []*part) error {
 		if parts[0].function == counter && whole.purpose == forValues && !slices.ContainsFunc(parts, func(p *part) bool { return len(p.tables) > 0 }) {
 			break // no counter is alive
 		}
-		runs, err := q.split(ctx, parts, whole, scanLimit)
+		piece := scanLimit
+		if isHistory := parts[0].function == counter && uint32(whole.to-whole.from) == whole.step; parts[0].scansLong && !isHistory {
+			piece = 0
+		}
+		runs, err := q.split(ctx, parts, whole, piece)
 		if err != nil {
 			return err
 		}

@@ -130,6 +130,26 @@ func TestValuesDoNotDependOnTheRange(t *testing.T) {
 	}
 }
 
+// TestAttributesWithoutALimit asks a Source that has no limit, and one that has that of 0.6.0.
+func TestAttributesWithoutALimit(t *testing.T) {
+	const day = 24 * time.Hour
+	src := &source{}
+	for _, ago := range []time.Duration{30 * day, 6 * day, 12 * time.Hour} {
+		src.calls = append(src.calls, call{key: rollups.Key{Service: "a"}, route: "/", start: noon.Add(-ago)})
+	}
+	o := Options{Source: src, Limits: withLimits(t, withRoutes), Now: func() time.Time { return noon }}
+	const week = "sum by (http_route) (increase(" + calls + "[7d]))"
+	if got := graph(t, New(DefaultConfig(), o), week, 0, 0, 1); got != `{http_route="/"} 2` || len(src.asked) > 2 {
+		t.Errorf("a week has %s in %d requests", got, len(src.asked))
+	}
+	o.Source = scanLimit{src, day}
+	for query, want := range map[string]string{"sum by (http_route) (increase(" + calls + "[1d]))": `{http_route="/"} 1`, "count(count_over_time(" + calls + `{http_route="/"}[7d]))`: "{} 1"} {
+		if got := graph(t, New(DefaultConfig(), o), query, 0, 0, 1); got != want {
+			t.Errorf("%s: %s, want %s", query, got, want)
+		}
+	}
+}
+
 // TestAttributesOverTheWholeRetention has listings and counters that need far more spans than one request may read.
 func TestAttributesOverTheWholeRetention(t *testing.T) {
 	const day = 24 * time.Hour

@@ -13,6 +13,7 @@ import (
 	promstorage "github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -153,6 +154,7 @@ func (q *query) checkSpansRange(s *selection) error {
 	if w := s.windows; s.function.isCall() {
 		asked = millis(int64(w.cuts[len(w.cuts)-1]-w.cuts[0]) * minuteMillis)
 	}
+	s.scansLong = q.maxSpansRange == 0 && asked > plan.UsualRange
 	if q.maxSpansRange == 0 || asked <= q.maxSpansRange {
 		return nil
 	}

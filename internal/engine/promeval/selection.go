@@ -44,6 +44,8 @@ type selection struct {
 	refined bool
 	// insideAbsent says that a rate exists only where its own window has spans.
 	insideAbsent bool
+	// scansLong says that it scans the spans of more than plan.UsualRange, and that no limit on the range applies.
+	scansLong bool
 
 	// windows holds the minutes that each value counts, and is nil for present. A series exists at a time
 	// if it has a span in alive or, for a rate, in windows.

@@ -144,7 +144,7 @@ var (
 	QueryReadBytes    = queries.add("read_bytes", "it would read more than `limits.query.max_read_bytes` or `querier.max_read_bytes`", "shorten the range, or filter by attributes that fewer spans have")
 	QueryMemory       = queries.add("memory", "its answer would need more than `querier.max_memory_bytes`", "ask for fewer traces or series, or shorten the range")
 	QueryTotalMemory  = queries.add("total_memory", "the running queries together have reached `querier.max_total_memory_bytes`", "retry when others have finished, shorten the range, or give Clew more memory")
-	QueryMetricsRange = queries.add("metrics_range", "a metrics query's time range exceeds `limits.query.max_metrics_range` or `querier.max_metrics_range`", "shorten the range, or raise the limit")
+	QueryMetricsRange = queries.add("metrics_range", "a metrics query's time range exceeds `limits.query.max_metrics_range` or `querier.max_metrics_range`, or has more spans than it can read within `frontend.query_timeout`", "shorten the range, or raise the limit")
 )
 
 var logins = &Group{

@@ -15,6 +15,7 @@ func (r *Reader) Completeness(c storage.Completeness) storage.Completeness {
 		out.Failed = []storage.FailedSource{storage.Failure("some spans of the time range", storage.ErrHung)}
 	case c.OutOfTime():
 		out.Failed = []storage.FailedSource{storage.Failure("some spans of the time range", storage.ErrNoTime)}
+		out.Failed[0].Offer = c.Offer() // a querier takes it from this reader's request alone
 	case c.OverLimit():
 		out.Failed = []storage.FailedSource{{Name: "some spans beyond a limit", Reason: storage.AdviceShorterRange, Kind: storage.FailureLimit}}
 	case len(c.Failed) > 0:

@@ -6,6 +6,8 @@ export interface Completeness {
   timeout?: boolean;
   /** What to narrow, if that would help. */
   advice?: string;
+  /** The length of a time range that the query should have time for, such as "3d". */
+  shorter?: string;
   /** Set if only parts of traces that are too large are missing. It names the limit. */
   limit?: string;
   /** Why a list has been shortened, or that it comes from a sample. The body says so, and not the header. */

@@ -18,11 +18,14 @@ export class APIError extends Error {
   /** The HTTP status, or 0 if there was no response. */
   readonly status: number;
   readonly incomplete: Completeness | null;
+  /** Set if the time range is too long. It is the length of one that should do, such as "3d". */
+  readonly shorter?: string;
 
-  constructor(status: number, message: string, incomplete: Completeness | null = null) {
+  constructor(status: number, message: string, incomplete: Completeness | null = null, shorter?: string) {
     super(message);
     this.status = status;
     this.incomplete = incomplete;
+    this.shorter = shorter;
   }
 }
 
@@ -59,8 +62,9 @@ async function request(route: string, params: Record<string, string> | string[][
   if (res.status === 401) endSession();
   if (res.status === 401 && body.includes('no org id')) needsTenant.set(true);
   const incomplete = parseCompleteness(res.headers.get('Clew-Completeness'));
-  if (!res.ok) throw new APIError(res.status, errorText(body) || `${res.status} ${res.statusText}`, incomplete);
-  return { value: body, incomplete };
+  const shorter = res.headers.get('Clew-Shorter-Range') ?? undefined;
+  if (!res.ok) throw new APIError(res.status, errorText(body) || `${res.status} ${res.statusText}`, incomplete, shorter);
+  return { value: body, incomplete: incomplete && { ...incomplete, shorter } };
 }
 
 /** Fetches a route as JSON. The caller asserts the type. */

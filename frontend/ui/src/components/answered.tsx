@@ -1,8 +1,9 @@
 import type { ComponentChildren } from 'preact';
 import type { Loaded } from '../api/use-answer';
-import { IncompleteBanner } from './banner';
+import { Banner, IncompleteBanner } from './banner';
 import { Icon } from './icon';
 import { Loading } from './message';
+import { ShorterRange } from './shorter-range';
 
 interface Props<T> {
   of: Loaded<T> & { again: () => void };
@@ -14,6 +15,13 @@ interface Props<T> {
 /** Renders the state of a request: loading, failed, incomplete or loaded. */
 export function Answered<T>({ of, what, children }: Props<T>) {
   if (of.state === 'loading') return <Loading what={what} />;
+  if (of.state === 'failed' && of.error.shorter) {
+    return (
+      <Banner details={[of.error.message]}>
+        <strong>Could not load {what}:</strong> the time range is too long for this query.<ShorterRange length={of.error.shorter} />
+      </Banner>
+    );
+  }
   if (of.state === 'failed') {
     return (
       <div class="failed" role="alert">

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { incompleteClauses, incompleteText, timeoutClause, type Completeness } from '../api/completeness';
 import { Icon } from './icon';
+import { ShorterRange } from './shorter-range';
 
 interface Props {
   children: ComponentChildren;
@@ -25,16 +26,16 @@ export function Banner({ children, details = [], onRetry, retry = 'Try again' }:
 }
 
 /** Gives the advice on a timeout once, whatever was left undone. */
-export function TimeoutBanner({ what, details, onRetry }: { what: string; details: string[]; onRetry?: () => void }) {
+export function TimeoutBanner({ what, details, shorter, onRetry }: { what: string; details: string[]; shorter?: string; onRetry?: () => void }) {
   const all = [...details, 'an administrator can allow more time with frontend.query_timeout'];
-  return <Banner onRetry={onRetry} details={all}><strong>{what}:</strong> {timeoutClause}.</Banner>;
+  return <Banner onRetry={onRetry} details={all}><strong>{what}:</strong> {timeoutClause}.<ShorterRange length={shorter} /></Banner>;
 }
 
 /** Warns that a result is incomplete. It renders nothing for a complete result. */
 export function IncompleteBanner({ of, onRetry }: { of: Completeness | null; onRetry?: () => void }) {
   if (!of) return null;
   if (of.estimated === 'only') return <Banner><strong>This result is an estimate.</strong> {incompleteText(of)}</Banner>;
-  if (of.timeout) return <TimeoutBanner what="This result is incomplete" details={incompleteClauses(of).filter((c) => c !== timeoutClause)} onRetry={onRetry} />;
+  if (of.timeout) return <TimeoutBanner what="This result is incomplete" details={incompleteClauses(of).filter((c) => c !== timeoutClause)} shorter={of.shorter} onRetry={onRetry} />;
   const mayChange = !of.limit || of.replaying;
   return <Banner onRetry={mayChange ? onRetry : undefined}><strong>This result is incomplete.</strong> {incompleteText(of)}</Banner>;
 }

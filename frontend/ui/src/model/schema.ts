@@ -1601,7 +1601,7 @@ export interface components {
              * @description `deployments` has the newest 500, the oldest first. `omitted` counts the others.
              */
             omitted?: number;
-            /** @description `shortened` is set if the requested range exceeds the limit, so only its most recent part is covered. */
+            /** @description `shortened` is set if the requested range exceeds a limit or costs too much, so only its most recent part is covered. */
             shortened?: boolean;
             /**
              * Format: int64
@@ -3027,7 +3027,7 @@ export interface components {
             end: number;
             lines: components["schemas"]["ServicemapLines"];
             linesBefore?: components["schemas"]["ServicemapLines"];
-            /** @description `shortened` is set if the requested range exceeds the limit, so only its most recent part is covered. */
+            /** @description `shortened` is set if the requested range exceeds a limit or costs too much, so only its most recent part is covered. */
             shortened?: boolean;
             /**
              * Format: int64
@@ -3883,7 +3883,7 @@ export interface components {
             serviceNamespaces?: string[];
             /** @description `services` has up to 1000, those with the largest change first. */
             services: components["schemas"]["ServicemapRow"][];
-            /** @description `shortened` is set if the requested range exceeds the limit, so only its most recent part is covered. */
+            /** @description `shortened` is set if the requested range exceeds a limit or costs too much, so only its most recent part is covered. */
             shortened?: boolean;
             /** @description `spans` is set with `operations`. It is the TraceQL condition for all spans of the service and its sidecars. */
             spans?: string;
@@ -4641,7 +4641,7 @@ export interface components {
              * @description `versions` has up to 20 in each of the 10 busiest environments. `omitted` counts the others.
              */
             omitted?: number;
-            /** @description `shortened` is set if the requested range exceeds the limit, so only its most recent part is covered. */
+            /** @description `shortened` is set if the requested range exceeds a limit or costs too much, so only its most recent part is covered. */
             shortened?: boolean;
             /**
              * Format: int64

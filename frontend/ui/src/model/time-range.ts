@@ -84,6 +84,13 @@ function lastOf(length: number, now: number): TimeRange {
   return { from: now - length, to: now, lookback: `${Math.ceil(length / size)}${unit}`.replace(/^1d$/, '24h') };
 }
 
+/** Returns the newest part of a range, of a length such as "3d". It is null unless that is shorter. */
+export function newestPart(r: TimeRange, length: string): TimeRange | null {
+  const ms = parseLookback(length);
+  if (!ms || ms >= r.to - r.from) return null;
+  return r.lookback ? lastOf(ms, r.to) : fixedRange(r.to - ms, r.to);
+}
+
 /** Returns the fixed range of a length around a moment, or from 1970 if that is too near. */
 export function centred(at: number, length: number): TimeRange {
   const from = Math.max(Math.round(at - length / 2), 0);

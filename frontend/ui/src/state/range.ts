@@ -70,10 +70,15 @@ export function countedHref(path: string, query: Record<string, string>, counted
   return rangeHref(path, query, counted && !range.lookback ? fixedRange(counted.start, counted.end) : range);
 }
 
-/** Sets or removes the time range of the current page. The URL names even the default one, for useChosenRange. */
-export function setRange(r: TimeRange | undefined): void {
+/** Returns the URL of the current page with another time range, or none. It names even the default one, for useChosenRange. */
+export function hrefWithRange(r: TimeRange | undefined): string {
   const { path, query } = currentLocation();
   const rest = [...query].filter(([name]) => ![...rangeNames, countedParam].includes(name));
+  return href(path, new URLSearchParams([...rest, ...Object.entries(r ? { lookback: r.lookback, ...rangeQuery(r) } : {})]));
+}
+
+/** Sets or removes the time range of the current page. */
+export function setRange(r: TimeRange | undefined): void {
   refresh();
-  navigate(href(path, new URLSearchParams([...rest, ...Object.entries(r ? { lookback: r.lookback, ...rangeQuery(r) } : {})])));
+  navigate(hrefWithRange(r));
 }

@@ -4,7 +4,7 @@ import type { Answer } from '../../api/http';
 import type { Overview } from '../../api/services';
 import { getTotals, labelText, lacksOf, type Metrics } from '../../api/span-metrics';
 import { weighted } from '../../api/totals';
-import { useCached } from '../../api/use-cached';
+import { useCached, type Cached } from '../../api/use-cached';
 import type { ShownRange } from '../../state/range';
 import { Answered } from '../../components/answered';
 import { Count, ErrorShare, subjectHref } from '../../components/doors';
@@ -21,8 +21,8 @@ import { narrow } from '../../model/traceql-query';
 import { callsOf, failuresOf } from './charts';
 import { calleesOf } from './operation-calls';
 
-// The service graph knows only services, so these panels read spans. That is why they cover at most a day, and are
-// not reloaded with every refresh of the page.
+// The service graph knows only services, so these panels read spans. That is why they may cover only the last day,
+// and are not reloaded with every refresh of the page.
 const day = 86_400_000;
 const reloadAfter = 120_000;
 
@@ -60,6 +60,21 @@ const lastDayOf = (range: ShownRange) => ({ from: Math.max(range.from, range.to 
 
 export const versionOf = (range: ShownRange): string => String(Math.floor(Number(range.version) / reloadAfter));
 
+/** Loads the last day of a range, and then all of it. That replaces the day if the server can read it. scope says which is shown. */
+function useFarthest<T>(key: string, range: ShownRange, get: (part: { from: number; to: number }, signal: AbortSignal) => Promise<Answer<T>>): Cached<T> & { scope: string } {
+  const isLong = range.to - range.from > day;
+  const newest = useCached(key, versionOf(range), (signal) => get(lastDayOf(range), signal));
+  const wantsAll = isLong && newest.state === 'loaded' && !newest.answer.incomplete?.timeout;
+  const all = useCached<T | null>(wantsAll ? `all ${key}` : 'all of nothing', versionOf(range), async (signal) => {
+    const none = { value: null, incomplete: null };
+    if (!wantsAll) return none;
+    const got = await get(range, signal).catch((err: unknown) => (signal.aborted ? Promise.reject(err) : none));
+    return got.incomplete?.timeout || got.incomplete?.advice ? none : got;
+  });
+  if (all.state === 'loaded' && all.answer.value !== null) return { ...all, answer: { ...all.answer, value: all.answer.value }, scope: 'Of this operation' };
+  return { ...newest, scope: `Of this operation${isLong ? ', in the last day of the range' : ''}` };
+}
+
 /** Replaces each of some calls with the span of the service's proxy above it, if it has one. That knows the caller. */
 function atProxy(calls: string, ofService: string): string {
   const proxy = spanset(ofService, 'span:class = "proxy"');
@@ -78,15 +93,14 @@ function useOwners({ name }: ServiceID, neighbours: string[], range: ShownRange)
 /** Lists the callers and callees of one operation. */
 export function OperationNeighbours({ service, overview, row, range }: { service: ServiceID; overview: Overview; row: Row; range: ShownRange }) {
   const q = callsOf(service, row);
-  const tree = useCached(`call tree ${range.name} ${q}`, versionOf(range), (signal) => getBreakdown({ q, ...rangeParams(lastDayOf(range)) }, signal));
+  const tree = useFarthest(`call tree ${range.name} ${q}`, range, (part, signal) => getBreakdown({ q, ...rangeParams(part) }, signal));
   const spans = overview.services[0]?.proxyTime && overview.spans && row.kind === 'server' ? atProxy(q, overview.spans) : q;
-  const callers = useCached(`callers ${range.name} ${spans}`, versionOf(range), (signal) => getCallers(spans, failuresOf(overview), row, lastDayOf(range), signal));
+  const callers = useFarthest(`callers ${range.name} ${spans}`, range, (part, signal) => getCallers(spans, failuresOf(overview), row, part, signal));
   const ownerOf = useOwners(service, [
     ...(callers.state === 'loaded' ? callers.answer.value.list.map((c) => c.name) : []),
     ...(tree.state === 'loaded' ? tree.answer.value.nodes.map((n) => n.service) : []),
   ], range);
   const link = (named: ServiceID) => <a href={subjectHref(serviceSubject(ownerOf(named)))}><ServiceName {...ownerOf(named)} /></a>;
-  const scope = `Of this operation${range.to - range.from > day ? ', in the last day of the range' : ''}`;
   const from = (c: Caller, time: Counted): CountedSpans => ({
     subject: rowSubject(service, row), what: c.name ? `calls from ${c.name}` : 'calls without a calling span', time,
     q: narrow(spans, spanset(c.name ? inService(c, 'parent.') : '!(parent.resource.service.name != "")')),
@@ -95,7 +109,7 @@ export function OperationNeighbours({ service, overview, row, range }: { service
   return (
     <>
       <section class="panel" aria-label="Callers">
-        <div class="panel-head"><h2>Callers</h2><p class="quiet">{scope}</p></div>
+        <div class="panel-head"><h2>Callers</h2><p class="quiet">{callers.scope}</p></div>
         <Answered of={callers} what="callers">
           {({ list, time }) => (
             <div class="figures-frame">
@@ -118,7 +132,7 @@ export function OperationNeighbours({ service, overview, row, range }: { service
         </Answered>
       </section>
       <section class="panel" aria-label="Callees">
-        <div class="panel-head"><h2>Callees</h2><p class="quiet">{scope}{read?.sampled && `, from a sample of ${plural(read.requests, 'call')}`}</p></div>
+        <div class="panel-head"><h2>Callees</h2><p class="quiet">{tree.scope}{read?.sampled && `, from a sample of ${plural(read.requests, 'call')}`}</p></div>
         <Answered of={tree} what="callees">
           {(calls) => {
             const list = calleesOf(calls?.nodes ?? []);
