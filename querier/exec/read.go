@@ -187,7 +187,7 @@ func (j *Job[A]) scan(ctx context.Context, r reading, to *forks[A]) (seen Seen, 
 			return j.Empty.Reads(ctx, batches[n].Spans)
 		}).Start(ctx)
 		g, ctx := errgroup.WithContext(ctx)
-		g.SetLimit(r.width)
+		g.SetLimit(r.BatchesAtOnce(r.width))
 		for from := 0; from < len(batches) && ctx.Err() == nil; from += together {
 			g.Go(func() error { return sc.read(ctx, from, min(from+together, len(batches)), together > 1) })
 		}

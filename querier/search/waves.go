@@ -104,7 +104,7 @@ func (w *waves) run(ctx context.Context, from, to int) error {
 	}
 	var taken atomic.Int64
 	g, ctx := errgroup.WithContext(ctx)
-	for range min(w.width, to-from) {
+	for range min(w.view.BatchesAtOnce(w.width), to-from) {
 		g.Go(func() (err error) {
 			for err == nil {
 				n := from + int(taken.Add(1)) - 1

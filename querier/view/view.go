@@ -2,10 +2,12 @@ package view
 
 import (
 	"context"
+	"runtime"
 
 	"github.com/clewtrace/clew/querier/dedup"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"
@@ -38,6 +40,15 @@ func (v View) Bounds() *storage.Bounds { return &v.source().Bounds }
 func (v View) Remote() bool {
 	_, ok := v.source().Handle.(storage.Gatherer)
 	return ok
+}
+
+// BatchesAtOnce returns how many batches of the view to read at a time, up to a limit. For a local block, each processor
+// needs one to evaluate and one that waits for the disk. Any more would only hold megabytes of buffers each.
+func (v View) BatchesAtOnce(limit int) int {
+	if part, ok := v.source().Handle.(*block.Part); ok && part.Block().Local() {
+		return min(limit, 2*runtime.GOMAXPROCS(0))
+	}
+	return limit
 }
 
 // Digest identifies the rows that count and what the query sees of them. Two views with the same
