@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/clewtrace/clew/internal/engine/scan"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -31,21 +33,31 @@ func (f *columnFinder) readsOf(source int32) func(context.Context, storage.Batch
 	}
 }
 
-// shortTraces is how many times longer than a trace a block is, if the trace leaves it only by chance.
-const shortTraces = 20
-
-// leavesChosenBlocks reports whether a located trace is short, and continues in a block that was left out. The sample
-// hardly changes without such traces, and each would cost row groups of that block.
-func (s *search) leavesChosenBlocks(t split.Trace) bool {
-	b := &s.set.Sources[t.Found.Source].Bounds
-	if !hasChosenBlocks(s.only) || t.End-t.Start > (b.MaxStart-b.MinStart)/shortTraces {
-		return false
+// withoutValueFilters keeps a search of chosen blocks from waiting for their value filters, which would save no read.
+func (f *columnFinder) withoutValueFilters(ctx context.Context) context.Context {
+	if !hasChosenBlocks(f.only) {
+		return ctx
 	}
-	return slices.ContainsFunc(t.Fragments(), func(f split.Fragment) bool {
-		other := &s.set.Sources[f.Source]
-		oneIn, listed := s.only.Blocks[other.Name()]
-		// Blocks of the same time may share any of their traces.
-		overlap := min(b.MaxStart, other.Bounds.MaxStart) - min(max(b.MinStart, other.Bounds.MinStart), b.MaxStart, other.Bounds.MaxStart)
-		return listed && oneIn == 0 && overlap <= (b.MaxStart-b.MinStart)/shortTraces
-	})
+	return block.WithoutValueFilters(ctx, func(ulid.ULID) bool { return true })
+}
+
+// fewSplit is the share of its candidates up to which a search of chosen blocks leaves out the split traces. The sample
+// hardly changes without them, and they would cost several round trips and the row groups of further blocks.
+const fewSplit = 0.1
+
+// withoutFewSplit applies fewSplit to a list, in place.
+func (s *search) withoutFewSplit(list []split.Trace) []split.Trace {
+	if !hasChosenBlocks(s.only) {
+		return list
+	}
+	unsure := 0
+	for _, t := range list {
+		if t.Unsure {
+			unsure++
+		}
+	}
+	if float64(unsure) > fewSplit*float64(len(list)) {
+		return list
+	}
+	return slices.DeleteFunc(list, func(t split.Trace) bool { return t.Unsure })
 }

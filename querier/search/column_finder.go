@@ -94,7 +94,7 @@ func (f *columnFinder) findSplit(ctx context.Context, sources []int32) error {
 
 // find implements finder.
 func (f *columnFinder) find(ctx context.Context, v view.View, limit int) ([]split.Trace, error) {
-	found, err := f.match(ctx, v, limit)
+	found, err := f.match(f.withoutValueFilters(ctx), v, limit)
 	if err != nil {
 		return nil, err
 	}

@@ -293,6 +293,7 @@ func (s *search) wanted(ctx context.Context, list []split.Trace) []split.Trace {
 // than any of its fragments, so it takes them newest first and stops when the rest is too old.
 func (s *search) verify(ctx context.Context, list []split.Trace) error {
 	check := storage.NewCancelCheck(ctx)
+	list = s.withoutFewSplit(list)
 	for batch := s.newest.limit; ; batch *= 2 {
 		if list = s.wanted(ctx, list); len(list) == 0 {
 			return ctx.Err()
@@ -314,7 +315,6 @@ func (s *search) verify(ctx context.Context, list []split.Trace) error {
 		if err != nil {
 			return err
 		}
-		now = slices.DeleteFunc(now, s.leavesChosenBlocks)
 		asked := len(now)
 		now, err = s.finder.verify(ctx, now)
 		s.rejected += asked - len(now)

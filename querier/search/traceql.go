@@ -40,6 +40,9 @@ func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, pro
 		columns.floor = &durationFloor{set: set, least: program.MinTraceDuration()}
 	}
 	s := &traceSearch{search{set: set, finder: columns, only: req.Only, columns: columns, varying: varying, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, program}
+	if hasChosenBlocks(req.Only) {
+		ctx, s.filter = columns.withoutValueFilters(ctx), nil
+	}
 	out, find := &traceql.SearchAnswer{}, s.findNewest
 	if req.Query.Pipeline.Order() != nil {
 		find = s.findInOrder

@@ -21,7 +21,7 @@ type TraceFilter struct {
 	// as many. It then reads a random sample of their row groups, and sets TraceMatch.OneIn and Completeness.Sampled.
 	MaxSpans int64 `json:",omitempty"`
 	// Blocks, if not empty, takes the place of MaxSpans. It has the TraceMatch.OneIn of some blocks, by their names as
-	// sources. The search leaves out those with 0, with the few short traces that cross into them.
+	// sources. The search leaves out those with 0, and the traces of several sources if those are few.
 	Blocks map[string]float64 `json:",omitempty"`
 	// Once says that the caller keeps the spans. The search then decodes only their pages, and caches no columns for them.
 	// A summary may have only the ID, the times and Spans.

@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/engine/errorcount"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -107,5 +108,30 @@ func TestBlocksCountByTheirChance(t *testing.T) {
 	}
 	if c := chooseBlocks(blocks, 2_000_000); c.oneIn != nil {
 		t.Errorf("few spans are sampled: %v", c.oneIn)
+	}
+}
+
+// TestEchoesOfSplitTracesFromFewBlocks has each cause in the block after that of its echo, which the sample mostly leaves out.
+func TestEchoesOfSplitTracesFromFewBlocks(t *testing.T) {
+	const blocks, each = 24, 10
+	l := fixtureOf(lab.InBucket(t))
+	for block := range blocks + 1 {
+		for n := range each {
+			id := uint64(1 + block*each + n)
+			at := l.start.Add(time.Duration(block) * time.Minute)
+			if block < blocks {
+				l.Next.Join(spans.Span{Trace: spans.TraceID(id), ID: spans.ID(1), Service: "web", Kind: server, Name: "work",
+					Start: at, Duration: 2 * time.Minute, Status: spans.ErrorIf(true), Message: "failed"})
+			}
+			if block > 0 {
+				l.Next.Join(spans.Span{Trace: spans.TraceID(id - each), ID: spans.ID(2), Parent: spans.ID(1), Service: "web", Kind: client, Name: "call",
+					Start: at, Duration: time.Second, Status: spans.ErrorIf(true), Message: "down"})
+			}
+		}
+		l.AddBlock("a", 10_000)
+	}
+	a := l.find(t.Context(), func(f *finder) { f.Echoes, f.Before, f.drawn, f.traced = true, 0, 10, 100 })
+	if got := echoes(a); got != "failed<down@web 240" || a.Groups[0].EchoSample == 0 {
+		t.Errorf("%s from %d spans", got, a.Groups[0].EchoSample)
 	}
 }
