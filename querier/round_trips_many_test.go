@@ -82,7 +82,7 @@ func (s farCorrections) Correction(ctx context.Context, id tenant.ID, n correcti
 
 // checkSummariesAhead summarizes some blocks, and checks that a query requests all summaries together, and each once.
 func checkSummariesAhead(t *testing.T, store *memoryBlocks) {
-	const blocks = 60 // later spans are out of window, and get no summaries
+	const blocks = 60 // later spans are out of window
 	(&fleet{t: t, blocks: store}).summarize()
 	far := farCorrections{store, new(atomic.Int64)}
 	waits := coldWaitsAs(t.Context(), t, store, far, func(ctx context.Context, q *querier.Querier) (int, storage.Completeness) {
@@ -97,8 +97,8 @@ func checkSummariesAhead(t *testing.T, store *memoryBlocks) {
 	}
 }
 
-// TestRoundTripsOfManySmallBlocks has blocks that share traces and spans with their neighbours. As with spans that were
-// loaded late, there is neither a duplicate index nor a stored correction.
+// TestRoundTripsOfManySmallBlocks has blocks that share traces and spans with their neighbours. No duplicate index covers
+// them, as with out-of-window traces, and they have no stored corrections yet.
 func TestRoundTripsOfManySmallBlocks(t *testing.T) {
 	inSimulatedTime(t, func(t *testing.T) {
 		const few, many, variation = 8, 80, 6
