@@ -126,32 +126,47 @@ func (a *api) readGraph(ctx context.Context, t tenant.ID, in *servicemap.Rollups
 	reader := a.readRoles(t, in.Now, out)
 	in.First = in.Before.From
 	middle := in.First + rollups.Minute(uint32(in.Before.Points()/2)*in.Before.Step)
-	read := func(to *[]rollups.Series, r rollups.Request) error {
-		*to = nil
-		for _, w := range []servicemap.Window{in.Now, {From: in.First, To: middle}, {From: middle, To: in.Now.From}} {
-			if w.From == w.To {
-				continue
+	read := func(kinds ...rollups.Request) error {
+		var requests []*rollups.Request
+		for _, r := range kinds {
+			for _, w := range []servicemap.Window{in.Now, {From: in.First, To: middle}, {From: middle, To: in.Now.From}} {
+				if w.From != w.To {
+					r.From, r.To, r.Step = w.From, w.To, uint32(w.To-w.From)
+					requests = append(requests, traffic.Request(r))
+				}
 			}
-			series, err := readTotals(ctx, reader, t, w, r, out)
-			if err != nil {
-				return err
+		}
+		answers, err := reader.Together(ctx, t, requests)
+		if err != nil {
+			return err
+		}
+		in.Edges = nil
+		for i, got := range answers {
+			out.addCompleteness(&got.Completeness)
+			if requests[i].Subject == rollups.Edges {
+				in.Edges = append(in.Edges, got.Series...)
+			} else {
+				in.Services = append(in.Services, got.Series...)
 			}
-			*to = append(*to, series...)
 		}
 		return nil
 	}
 	services, edges := a.graphRequests(t)
-	if err := read(&in.Services, services); err != nil {
-		return err
-	}
-	if in.IsSmallPart(centre) {
-		edges.Services = []string{centre}
-		if err := read(&in.Edges, edges); err != nil {
+	kinds := []rollups.Request{services, edges}
+	if centre != "" { // the services tell which edges are needed
+		if err := read(services); err != nil {
 			return err
 		}
-		edges.Services = in.NamesAround(centre)
+		if in.IsSmallPart(centre) {
+			edges.Services = []string{centre}
+			if err := read(edges); err != nil {
+				return err
+			}
+			edges.Services = in.NamesAround(centre)
+		}
+		kinds = []rollups.Request{edges}
 	}
-	if err := read(&in.Edges, edges); err != nil {
+	if err := read(kinds...); err != nil {
 		return err
 	}
 	in.Edges = slices.DeleteFunc(in.Edges, isProbe)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"sync"
 	"testing"
 	"time"
 
@@ -22,6 +23,8 @@ type inflated struct {
 	edges       int
 	searched    time.Duration // without the searches for some traces
 	kept        string        // a stage that hides spans from searches, as retention rules do
+
+	mu sync.Mutex // guards edges while a page is read
 }
 
 func inLargeFleet(l *rolesLab) *inflated {
@@ -35,7 +38,9 @@ func (q *inflated) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request
 	switch {
 	case err != nil:
 	case r.Subject == rollups.Edges:
+		q.mu.Lock()
 		q.edges += len(a.Series)
+		q.mu.Unlock()
 	case r.By == 0 && len(a.Series) == 1:
 		for i := range a.Series[0].Points {
 			a.Series[0].Points[i].Calls += q.spansOfHour

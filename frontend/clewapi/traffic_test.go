@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -51,11 +52,15 @@ type site struct {
 	*querier.Querier
 	t        *testing.T
 	api      http.Handler
+	mu       sync.Mutex // guards requests while a page is read
 	requests []rollups.Request
 }
 
 func (s *site) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
-	if s.requests = append(s.requests, *r); r.By&rollups.ByName != 0 {
+	s.mu.Lock()
+	s.requests = append(s.requests, *r)
+	s.mu.Unlock()
+	if r.By&rollups.ByName != 0 {
 		s.t.Errorf("a page asks for exact span names: %+v", r)
 	}
 	return s.Querier.Rollups(ctx, id, r)

@@ -12,7 +12,7 @@ const byEnds = rollups.ByClient | rollups.ByServer | rollups.ByNamespace
 
 // edges returns series that have their roles, and at least the fields of a request.
 func (q *reading) edges(req rollups.Request) (*rollups.Answer, error) {
-	req.By = req.By&^ByReason | byEnds | rollups.ByFacts
+	req = storedRequest(req)
 	a, err := q.read(&req)
 	if err != nil {
 		return nil, err

@@ -123,9 +123,14 @@ func CloneLists[K comparable, V any](m map[K][]V) map[K][]V {
 // If Request.Attributes has the resource's service.version, the mesh's revision stands in for a missing one. Where only
 // the sidecars know the version, their spans are the requests, and those of the application are the repeats.
 func (r *Reader) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
+	return r.answer(ctx, id, req, nil)
+}
+
+// answer is Rollups. first, if not nil, answers the storedRequest.
+func (r *Reader) answer(ctx context.Context, id tenant.ID, req *rollups.Request, first *rollups.Answer) (*rollups.Answer, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	q := &reading{Reader: r, ctx: ctx, tenant: id}
+	q := &reading{Reader: r, ctx: ctx, tenant: id, first: first}
 	stored := *req
 	var err error
 	if stored.Services, err = q.withSidecars(req.Services); err != nil {
@@ -180,10 +185,20 @@ func (q *reading) operations(req rollups.Request) (*rollups.Answer, error) {
 	return a, nil
 }
 
-// storedOperations reads operations with all fields on which their roles depend.
-func (q *reading) storedOperations(req rollups.Request) (*rollups.Answer, error) {
+// storedRequest adds to a request the fields on which all roles depend.
+func storedRequest(req rollups.Request) rollups.Request {
+	if req.Subject == rollups.Edges {
+		req.By = req.By&^ByReason | byEnds | rollups.ByFacts
+		return req
+	}
 	req.By |= ByService | ByReason
 	req.IncomingSuffice = req.IncomingSuffice && req.By&rollups.ByOperation == 0
+	return req
+}
+
+// storedOperations reads operations with all fields on which their roles depend.
+func (q *reading) storedOperations(req rollups.Request) (*rollups.Answer, error) {
+	req = storedRequest(req)
 	a, err := q.read(&req)
 	if err != nil {
 		return nil, err

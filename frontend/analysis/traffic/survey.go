@@ -27,14 +27,20 @@ type reading struct {
 	ctx    context.Context
 	tenant tenant.ID
 	failed []storage.FailedSource
+	first  *rollups.Answer // if not nil, the next read has been made already
 }
 
-func (q *reading) read(req *rollups.Request) (*rollups.Answer, error) {
-	sent := *req
-	sent.ExactFacts = q.rules.Exact && sent.By&rollups.ByFacts != 0
-	a, err := q.source.Rollups(q.ctx, q.tenant, &sent)
-	if err != nil {
-		return nil, err
+// send needs no lock.
+func (r *Reader) send(ctx context.Context, id tenant.ID, req rollups.Request) (*rollups.Answer, error) {
+	req.ExactFacts = r.rules.Exact && req.By&rollups.ByFacts != 0
+	return r.source.Rollups(ctx, id, &req)
+}
+
+func (q *reading) read(req *rollups.Request) (a *rollups.Answer, err error) {
+	if a, q.first = q.first, nil; a == nil {
+		if a, err = q.send(q.ctx, q.tenant, *req); err != nil {
+			return nil, err
+		}
 	}
 	q.failed = append(q.failed, a.Completeness.Failed...)
 	return a, nil
