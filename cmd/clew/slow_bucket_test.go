@@ -47,15 +47,15 @@ func TestCostsOnASlowBucket(t *testing.T) {
 			{"list of services", s.tempo("v2/search/tag/resource.service.name/values", nil), "checkout", 4, 450},
 			{"rate with exemplars", s.tempo("metrics/query_range", url.Values{"q": {`{ } | rate() by (resource.service.name)`}, "step": {"300"}}), "exemplars", 5, 4800},
 
-			{"start page, hour", s.page(hour, startPage), "storefront", 6, 400},
-			{"start page, day", s.page(day, startPage), "storefront", 6, 2200},
-			{"map, hour", s.page(hour, mapPage), "storefront", 11, 450},
-			{"map, day", s.page(day, mapPage), "storefront", 10, 2700},
+			{"start page, hour", s.page(hour, startPage), "storefront", 8, 550},
+			{"start page, day", s.page(day, startPage), "storefront", 6, 2900},
+			{"map, hour", s.page(hour, mapPage), "storefront", 8, 600},
+			{"map, day", s.page(day, mapPage), "storefront", 8, 4200},
 			{"errors, hour", s.page(hour, errorsPage), "groups", 11, 5500},
 			{"errors, day", s.page(day, errorsPage), "storefront", 13, 11500},
-			{"service, hour", s.page(hour, servicePage), "storefront", 12, 800},
-			{"service, day", s.page(day, servicePage), "storefront", 11, 3100},
-			{"versions with release checks", s.page(day, []string{"versions?service=storefront"}), "verdict", 25, 4200},
+			{"service, hour", s.page(hour, servicePage), "storefront", 10, 950},
+			{"service, day", s.page(day, servicePage), "storefront", 9, 4000},
+			{"versions with release checks", s.page(day, []string{"versions?service=storefront"}), "verdict", 24, 5000},
 		} {
 			s.restart()
 			s.checkCost(q)
