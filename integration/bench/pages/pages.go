@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"time"
 
@@ -118,9 +119,12 @@ func writeTable(r *harness.Rig, out io.Writer, scenes ...scene) error {
 func (s *scene) compare(r *harness.Rig, out io.Writer) error {
 	var both [2]stored
 	for i, binary := range []string{r.Binary, r.Against} {
-		r.Count++ // the copies must not choose the same folder
+		dir, err := os.MkdirTemp(r.Dir, "scene-") // a copy of the rig would otherwise choose the same folders as the rig
+		if err != nil {
+			return err
+		}
 		both[i].rig = *r
-		both[i].rig.Binary = binary
+		both[i].rig.Binary, both[i].rig.Dir = binary, dir
 	}
 	if err := s.fill(r, &both); err != nil {
 		return err
