@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/clewtrace/clew/integration/bench/harness"
@@ -28,18 +29,25 @@ type distantAsk struct {
 	cost
 }
 
-// ask runs the n-th query of a kind.
-func (d *distantStore) ask(l *lab, q query, n int) (a distantAsk, err error) {
+// ask runs the n-th query of some kinds together.
+func (d *distantStore) ask(l *lab, n int, queries ...query) (a distantAsk, err error) {
 	d.bucket.reset()
 	before, err := spentOf(d.server)
 	if err != nil {
 		return a, err
 	}
 	began := time.Now()
-	body, err := d.server.Get(q.port, q.path(n), q.header)
+	bodies, errs := make([][]byte, len(queries)), make([]error, len(queries))
+	var requests sync.WaitGroup
+	for i, q := range queries {
+		requests.Go(func() { bodies[i], errs[i] = d.server.Get(q.port, q.path(n), q.header) })
+	}
+	requests.Wait()
 	a.ms = float64(time.Since(began).Microseconds()) / 1000
-	if _, err := q.check(n, body, err); err != nil {
-		return a, err
+	for i, q := range queries {
+		if _, err := q.check(n, bodies[i], errs[i]); err != nil {
+			return a, err
+		}
 	}
 	seen := d.bucket.reset()
 	a.rounds = rounds(seen)
@@ -71,14 +79,14 @@ func onDistant(question func(*dataset) query, pick func(first, refresh, restarte
 			return m, err
 		}
 		q := question(&d.dataset)
-		first, err := d.ask(l, q, 0)
+		first, err := d.ask(l, 0, q)
 		if err != nil {
 			return m, err
 		}
 		var refresh distantAsk
 		var times []float64
 		for n := range distantRefreshes {
-			if refresh, err = d.ask(l, q, n+1); err != nil {
+			if refresh, err = d.ask(l, n+1, q); err != nil {
 				return m, err
 			}
 			times = append(times, refresh.ms)
@@ -87,7 +95,7 @@ func onDistant(question func(*dataset) query, pick func(first, refresh, restarte
 		if err := d.restartWarm(l); err != nil {
 			return m, err
 		}
-		restarted, err := d.ask(l, q, 0)
+		restarted, err := d.ask(l, 0, q)
 		if err != nil {
 			return m, err
 		}

@@ -30,6 +30,7 @@ var parts = []part{
 	{"errors", "the same for the Errors page", onRig(pages.Errors)},
 	{"week", "CPU of Breakdown, Usage, Errors, Incidents and the map for a week of -spans, beside that of the binary of -against; -data keeps the spans", onRig(pages.Week)},
 	{"peer", "CPU of Jaeger's queries, beside that of the binaries of -peer and -against", onRig(peer.Part)},
+	{"slow-bucket", "time, round trips and bytes of cold lookups, searches, metrics and pages, for a day in a bucket 30 ms away", slowBucketPart},
 	{"scale", "the five below, half an hour", onRig(scale.WholeDay)},
 	{"scale-metrics", "metrics and other queries of all spans: of 1, 3, 10, 30 and 100 million", onRig(scale.OnDay((*scale.Day).Metrics))},
 	{"scale-curves", "the same, each in a process that has just started", onRig(scale.OnDay((*scale.Day).Curves))},

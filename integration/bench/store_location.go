@@ -78,6 +78,19 @@ func (p *storeLocation) fill(ctx context.Context, s *cachedStore, metas []*block
 	return errors.Join(copyBlocks(ctx, store, s.store, metas), store.Close())
 }
 
+// keys lists the objects of the tenant.
+func (p *storeLocation) keys(ctx context.Context) (keys []string, err error) {
+	store, err := p.open()
+	if err != nil {
+		return nil, err
+	}
+	err = store.List(ctx, string(tenant.Single)+"/", func(o backend.Object) error {
+		keys = append(keys, o.Key)
+		return nil
+	})
+	return keys, errors.Join(err, store.Close())
+}
+
 // readMetas returns the metadata of a store's blocks, ordered by ID.
 func readMetas(ctx context.Context, store backend.Store) (out []*block.Meta, err error) {
 	err = store.List(ctx, string(tenant.Single)+"/"+harness.BlockFolder+"/", func(o backend.Object) error {

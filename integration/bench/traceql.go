@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	coltracepb "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
@@ -70,8 +71,10 @@ func (b *dataset) countOfSpans() query {
 }
 
 // metrics is a metrics query in steps of 15 s.
-func (b *dataset) metrics(query string) query {
-	return b.tempo("/api/metrics/query_range", 1, func(_ int, v url.Values) { v.Set("q", query); v.Set("step", "15s") }, scale.Listed("series"))
+func (b *dataset) metrics(query string) query { return b.metricsInSteps(query, 15*time.Second) }
+
+func (b *dataset) metricsInSteps(query string, step time.Duration) query {
+	return b.tempo("/api/metrics/query_range", 1, func(_ int, v url.Values) { v.Set("q", query); v.Set("step", step.String()) }, scale.Listed("series"))
 }
 
 func (b *dataset) rateByService() query {
@@ -82,8 +85,10 @@ func (b *dataset) quantile() query { return b.metrics(`{ } | quantile_over_time(
 
 // allValues lists the values of the attribute with the highest cardinality: the ID of each external
 // request.
-func (b *dataset) allValues() query {
-	return b.tempo("/api/v2/search/tag/span.guid:x-request-id/values", 10_000,
+func (b *dataset) allValues() query { return b.tagValues("span.guid:x-request-id", 10_000) }
+
+func (b *dataset) tagValues(tag string, least int) query {
+	return b.tempo("/api/v2/search/tag/"+tag+"/values", least,
 		func(_ int, v url.Values) { v.Set("limit", "100000000") }, scale.Listed("tagValues"))
 }
 
