@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -240,6 +241,22 @@ func TestZipkinTagsHaveOneOrder(t *testing.T) {
 		if got, want := strings.Join(got, " "), "host.name=h os.type=linux service.name=a a=1 b=2 c=3 d=4 x=3 y=2 z=1"; got != want {
 			t.Fatalf("got %s, want %s", got, want)
 		}
+	}
+}
+
+// TestZipkinMemoryAfterManyTags has elements that must not each get room for the tags of the first.
+func TestZipkinMemoryAfterManyTags(t *testing.T) {
+	var tags []string
+	for n := range 12_000 {
+		tags = append(tags, `"`+strconv.Itoa(n)+`":""`)
+	}
+	req := []byte(`[{"traceId":"1","id":"1","tags":{` + strings.Join(tags, ",") + `}}` + strings.Repeat(",null", 25_000) + "]")
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	spans, err := decodeV2(req)
+	runtime.ReadMemStats(&after)
+	if got := after.TotalAlloc - before.TotalAlloc; err != nil || len(spans) != 1 || got > 50*uint64(len(req)) {
+		t.Errorf("%d spans, and %d bytes allocated for %d: %v", len(spans), got, len(req), err)
 	}
 }
 

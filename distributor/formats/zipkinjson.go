@@ -89,14 +89,17 @@ var (
 	annotationFields = lenient.NewFields("an annotation", "timestamp", "value", "endpoint")
 )
 
+// maxTagsHint is the most tags for which a span gets room before they are read.
+const maxTagsHint = 64
+
 // decodeV2 reads spans that have only the fields and types of API v2, in one pass.
 func decodeV2(list []byte) (spans []*spanV2, err error) {
 	tags := 0 // of the last span; a map that grows costs more than its decoding
 	err = eachElement(list, func(d *jsontext.Decoder) error {
 		s := &spanV2{Tags: make(map[string]string, tags)}
 		err := jsonv2.UnmarshalDecode(d, &s)
-		if s != nil {
-			spans, tags = append(spans, s), len(s.Tags)
+		if tags = 0; s != nil { // the tags of a span pay for one map, and not for that of each null after it
+			spans, tags = append(spans, s), min(len(s.Tags), maxTagsHint)
 		}
 		return err
 	})
