@@ -25,7 +25,7 @@ func (p *process) buildIncidents(context.Context) error {
 		page = "/api/clew/incidents?id="
 	}
 	p.incidents = incidents.New(p.c.Findings, incidents.Options{
-		Querier: frontend.InEnvironment(call.To(p.duties.querier)), Store: p.store, Clock: p.clock, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, QueryOffset: cfg.QueryOffset,
+		Querier: frontend.InEnvironment(p.backgroundQuerier()), Store: p.store, Clock: p.clock, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, QueryOffset: cfg.QueryOffset,
 		RetentionIsSet: p.c.Origin("limits.findings.retention") != "", RetentionDelay: p.c.Compactor.RetentionRulesDelay,
 		Notifier: p.notifications, ExternalLabels: cfg.ExternalLabels, Logger: p.component("findings"), Registerer: p.reg,
 		MaxMetricsRange: p.c.Querier.BackgroundRange(),
@@ -44,6 +44,11 @@ func (p *process) buildIncidents(context.Context) error {
 	})
 	p.places.Erase.Add("findings", p.incidents.Purge)
 	return p.runDuty("limits.findings", func(ctx context.Context) { p.incidents.Run(ctx, p.duties.Runner) })
+}
+
+// backgroundQuerier is the querier of duties, with the limit for work that runs all the time.
+func (p *process) backgroundQuerier() call.Methods {
+	return call.LimitScans(p.duties.querier, p.c.Querier.BackgroundRange(), p.limits)
 }
 
 // events supplies PromQL with the stored incidents, and with the deployments that a querier shows. most is the

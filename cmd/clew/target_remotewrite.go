@@ -30,7 +30,8 @@ func (p *process) buildRemoteWrite(context.Context) error {
 	if err != nil {
 		return err
 	}
-	counted := traffic.WithFailedConnections{Calls: p.duties.querier, Stored: p.duties.querier, Limits: p.limits}
+	q := p.backgroundQuerier()
+	counted := traffic.WithFailedConnections{Calls: q, Stored: q, Limits: p.limits}
 	w, err := remotewrite.New(p.c.RemoteWrite, remotewrite.Options{
 		Source: counted, Duties: p.duties.Runner, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, Version: version,
 		// Series with attributes are recounted from spans, so lateness must end before any are removed.

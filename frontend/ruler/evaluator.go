@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/genai"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
+	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/internal/engine/promeval"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -156,7 +157,8 @@ func (e *evaluator) traceQL(ctx context.Context, id tenant.ID, req *traceql.Metr
 	if req.MaxSeries = e.ruler.cfg.MaxSeries; e.ruler.o.Limits.Of(id).Metrics.Weighted {
 		req.Query = withWeights(req.Query)
 	}
-	series, lacks, err := spansOf{following{evaluator: e, source: e.querier}, id}.TraceQL(ctx, req)
+	limited := call.LimitScans(e.querier, e.ruler.o.MaxMetricsRange, e.ruler.o.Limits)
+	series, lacks, err := spansOf{following{evaluator: e, source: limited}, id}.TraceQL(ctx, req)
 	recordGap(ctx, lacks)
 	for _, s := range series {
 		if len(s.Points) == 0 {
