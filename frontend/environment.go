@@ -24,7 +24,7 @@ import (
 const EnvironmentParam = "environment"
 
 // environmentKey holds a *selection. nil selects all environments.
-type environmentKey struct{}
+type environmentKey = traffic.EnvironmentKey
 
 type selection struct {
 	name string
@@ -56,7 +56,7 @@ func WithEnvironment(ctx context.Context, name string) context.Context {
 
 // AllEnvironments returns a context whose queries are not restricted.
 func AllEnvironments(ctx context.Context) context.Context {
-	return context.WithValue(ctx, environmentKey{}, (*selection)(nil))
+	return traffic.AllEnvironments(ctx)
 }
 
 // EnvironmentOf returns the environment that a context selects. The spans without one have the empty name.

@@ -114,8 +114,9 @@ func (r *Reader) Exists(ctx context.Context, start, end time.Time) (bool, error)
 }
 
 func (r *Reader) exists(ctx context.Context, within storage.TimeRange) (bool, error) {
-	if redact.FromContext(ctx) == nil { // for a restricted user, all spans would be scanned for the names
-		if a, err := r.attributesOf(ctx, searchable(within), nil); err != nil || a.none {
+	// All spans would be scanned for the names of a restricted user, or of one environment.
+	if redact.FromContext(ctx) == nil {
+		if a, err := r.attributesOf(traffic.AllEnvironments(ctx), searchable(within), nil); err != nil || a.none {
 			return false, err
 		}
 	}

@@ -216,3 +216,11 @@ func SenderOf(k *rollups.Key, subject rollups.Subject) string {
 	}
 	return k.Server.Name
 }
+
+// EnvironmentKey is where a context has the environment that package frontend restricts its queries to.
+type EnvironmentKey struct{}
+
+// AllEnvironments returns a context whose queries are not restricted.
+func AllEnvironments(ctx context.Context) context.Context {
+	return context.WithValue(ctx, EnvironmentKey{}, nil)
+}
