@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
@@ -71,6 +72,55 @@ func TestQuestionsCoverTheRetention(t *testing.T) {
 		code, answer := askLong(api, end, c.route, c.params...)
 		if text := jsonOf(answer); code != http.StatusOK || strings.Count(text, c.want) < c.times || answer["shortened"] != nil || answer["incomplete"] != nil {
 			t.Errorf("%s %v: %d, want %s %d times in %.1500s", c.route, c.params, code, c.want, c.times, text)
+		}
+	}
+}
+
+// TestBaselineBeforeANight has a service with calls from 08:00 to 18:00, whose version 2 began on a morning.
+func TestBaselineBeforeANight(t *testing.T) {
+	l, end := lab.New(t), time.Now().Truncate(wholeDay).Add(-18*time.Hour) // 06:00
+	for _, days := range []int{1, 3} {
+		service := fmt.Sprint("since", days)
+		for day := 1; day <= 5; day++ {
+			for minute := range 600 {
+				s := spans.Span{Trace: spans.TraceID(uint64(days*100_000 + day*1000 + minute)), ID: spans.ID(1), Service: service, Version: "1", Name: "GET /", Kind: ptrace.SpanKindServer,
+					Start: end.Add(2*time.Hour - time.Duration(day)*wholeDay + time.Duration(minute)*time.Minute), Duration: 20 * time.Millisecond}
+				if day <= days {
+					s.Version = "2"
+				}
+				l.Next.Join(s)
+			}
+		}
+	}
+	l.AddBlock("shop", 0)
+	api := shopAPIOver(t, l.Querier, nil)
+	for _, service := range []string{"since1", "since3"} {
+		_, answer := askLong(api, end, "/api/clew/versions", "service", service, "start", fmt.Sprint(end.Add(-7*wholeDay).Unix()))
+		if text := jsonOf(answer); !strings.Contains(text, `"baseline":{`) || strings.Contains(text, "No earlier version") {
+			t.Errorf("%s: %.3000s", service, text)
+		}
+	}
+}
+
+// namesOfBlocks fails if names are asked for with a filter, which reads all spans.
+type namesOfBlocks struct{ *querier.Querier }
+
+func (q namesOfBlocks) TagNames(ctx context.Context, id tenant.ID, r *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {
+	if r.Filter != nil {
+		return nil, fmt.Errorf("the names of %v were asked for", r.Filter)
+	}
+	return q.Querier.TagNames(ctx, id, r)
+}
+
+func TestModelsExistInAnEnvironment(t *testing.T) {
+	l, end := lab.New(t), time.Now().Truncate(time.Hour)
+	l.Next.Join(spans.Span{Trace: spans.TraceID(1), ID: spans.ID(1), Service: "chat", Name: "chat", Start: end.Add(-time.Hour), Duration: time.Second,
+		Resource: spans.Attributes{"deployment.environment.name": "test"}, Attributes: spans.Attributes{"gen_ai.operation.name": "chat", "gen_ai.request.model": "m"}})
+	l.AddBlock("shop", 0)
+	api := shopAPIOver(t, namesOfBlocks{l.Querier}, nil)
+	for environment, want := range map[string]bool{"test": true, "prod": false} {
+		if code, answer := askLong(api, end, "/api/clew/llm", "exists", "true", "environment", environment); code != http.StatusOK || answer["exists"] != want {
+			t.Errorf("%s: %d %s", environment, code, jsonOf(answer))
 		}
 	}
 }

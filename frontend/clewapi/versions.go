@@ -172,7 +172,8 @@ func (a *api) checkVersions(r *http.Request, t tenant.ID, out *versionsAnswer) {
 	for _, v := range due {
 		params.Set("version", v.Name)
 		params.Del("start")
-		if first := time.UnixMilli(v.First); time.UnixMilli(out.End).Sub(first) > baselineRange {
+		first := time.UnixMilli(v.First)
+		if time.UnixMilli(out.End).Sub(first) > baselineRange {
 			params.Set("start", first.Add(-checkRange).UTC().Format(time.RFC3339))
 		}
 		req, err := a.checkRequest(params, t)
@@ -180,6 +181,8 @@ func (a *api) checkVersions(r *http.Request, t tenant.ID, out *versionsAnswer) {
 			v.Check = releasecheck.NoVerdict("The version cannot be checked: " + err.Error())
 			continue
 		}
+		req.Earliest = first.Add(-baselineRange) // the service may have had no calls for a night before the version
+		req = newestOf(req, req.MaxRange)
 		if isMixed {
 			req.Environment = &v.Environment
 		}
