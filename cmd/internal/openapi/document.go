@@ -28,6 +28,7 @@ var completenessHeaders = map[string]string{
 		"the numbers of sources `planned=`, `read=`, `pruned=` and `failed=`; `timeout`; `replaying`; `estimated`; and the quoted texts `advice=` and `limit=`.",
 	frontend.WarningHeader: "Says that another release has counted some spans, and may have read them differently. Absent otherwise.",
 	frontend.ReadsHeader:   "The reads from the store, such as `gets=12; bytes=48213`.",
+	frontend.OfferHeader:   "The length of a shorter time range with the same end, such as `3d`, that should fit into the budget which the query has exceeded. Absent otherwise.",
 	frontend.AheadHeader:   "How far in the future stored spans may be, because of clock skew, such as `2m0s`. Absent if none are.",
 }
 
@@ -163,7 +164,8 @@ func (s *schemas) body(names string) (content object, tracked bool, _ error) {
 func failure(description string) object {
 	content := asJSON(reference("schemas", "Error"))
 	content["text/plain"] = object{"schema": object{"type": "string"}}
-	return object{"description": description, "content": content}
+	headers := object{frontend.OfferHeader: reference("headers", frontend.OfferHeader)}
+	return object{"description": description, "headers": headers, "content": content}
 }
 
 func asJSON(schema object) object { return object{"application/json": object{"schema": schema}} }

@@ -4661,6 +4661,7 @@ export interface components {
         /** @description 400 for a wrong request, 401 or 403 for a refused one, 404 for an unknown ID, 413 for too large a body, 429 if the tenant has too many queries, 503 if something is unavailable, and 504 after a timeout. A request that is refused before it reaches its route may get plain text. */
         Error: {
             headers: {
+                "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                 [name: string]: unknown;
             };
             content: {
@@ -4681,6 +4682,8 @@ export interface components {
         "Clew-Completeness": string;
         /** @description The reads from the store, such as `gets=12; bytes=48213`. */
         "Clew-Reads": string;
+        /** @description The length of a shorter time range with the same end, such as `3d`, that should fit into the budget which the query has exceeded. Absent otherwise. */
+        "Clew-Shorter-Range": string;
         /** @description Says that another release has counted some spans, and may have read them differently. Absent otherwise. */
         "Clew-Warning": string;
     };
@@ -4889,6 +4892,7 @@ export type ParameterTenant = components['parameters']['Tenant'];
 export type HeaderClewAhead = components['headers']['Clew-Ahead'];
 export type HeaderClewCompleteness = components['headers']['Clew-Completeness'];
 export type HeaderClewReads = components['headers']['Clew-Reads'];
+export type HeaderClewShorterRange = components['headers']['Clew-Shorter-Range'];
 export type HeaderClewWarning = components['headers']['Clew-Warning'];
 export type $defs = Record<string, never>;
 export interface operations {
@@ -4939,6 +4943,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -4970,6 +4975,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5010,6 +5016,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5020,6 +5027,7 @@ export interface operations {
             /** @description The trace is not stored. */
             404: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5030,6 +5038,7 @@ export interface operations {
             /** @description The archive is full. */
             409: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5040,6 +5049,7 @@ export interface operations {
             /** @description The trace is too large. */
             413: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5074,6 +5084,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5084,6 +5095,7 @@ export interface operations {
             /** @description The trace is not archived. */
             404: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5159,6 +5171,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5212,6 +5225,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5271,6 +5285,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5284,6 +5299,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5297,6 +5313,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5340,6 +5357,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5350,6 +5368,7 @@ export interface operations {
             /** @description A trace or a span is not stored, or there is no typical trace. */
             404: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5385,6 +5404,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5395,6 +5415,7 @@ export interface operations {
             /** @description The user sees no such incident. */
             404: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5474,6 +5495,7 @@ export interface operations {
             /** @description Deletion is disabled, or the caller may not delete. */
             403: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5484,6 +5506,7 @@ export interface operations {
             /** @description 200 requests of the tenant are still matching. */
             429: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5494,6 +5517,7 @@ export interface operations {
             /** @description The store is unavailable. */
             503: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5570,6 +5594,7 @@ export interface operations {
             /** @description It has already hidden traces, or has ended. */
             409: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -5645,6 +5670,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5690,6 +5716,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5731,6 +5758,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5798,6 +5826,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5841,6 +5870,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5882,6 +5912,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5941,6 +5972,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -5982,6 +6014,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -6124,6 +6157,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -6155,6 +6189,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -6206,6 +6241,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -6216,6 +6252,7 @@ export interface operations {
             /** @description The trace is not stored. */
             404: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6247,6 +6284,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -6282,6 +6320,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -6321,6 +6360,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -6383,6 +6423,7 @@ export interface operations {
             /** @description The tenant has no route to a receiver. */
             409: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6420,6 +6461,7 @@ export interface operations {
             /** @description The tenant has no route to a receiver. */
             409: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6458,6 +6500,7 @@ export interface operations {
             /** @description The tenant has no such receiver. */
             404: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6468,6 +6511,7 @@ export interface operations {
             /** @description The tenant has no route to a receiver. */
             409: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6478,6 +6522,7 @@ export interface operations {
             /** @description The receiver was tested in the last 10 seconds. */
             429: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6488,6 +6533,7 @@ export interface operations {
             /** @description The receiver did not accept the test. */
             502: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6551,6 +6597,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -6584,6 +6631,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -6594,6 +6642,7 @@ export interface operations {
             /** @description No spans of the trace are stored. */
             404: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6656,6 +6705,7 @@ export interface operations {
             /** @description The name is taken, and `replace` is not true. */
             409: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6745,6 +6795,7 @@ export interface operations {
             /** @description The name is taken, or the tenant has too many rules. */
             409: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6786,6 +6837,7 @@ export interface operations {
             /** @description No such rule or SLO is evaluated. */
             404: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -6935,6 +6987,7 @@ export interface operations {
             /** @description The `revision` is no longer current, or the name is taken. */
             409: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -7027,6 +7080,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -7068,6 +7122,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -7107,6 +7162,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -7117,6 +7173,7 @@ export interface operations {
             /** @description No such span starts in the time range. */
             404: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -7228,6 +7285,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -7273,6 +7331,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -7312,6 +7371,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -7353,6 +7413,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
@@ -7363,6 +7424,7 @@ export interface operations {
             /** @description The user is restricted to namespaces. */
             403: {
                 headers: {
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -7404,6 +7466,7 @@ export interface operations {
                     "Clew-Ahead": components["headers"]["Clew-Ahead"];
                     "Clew-Completeness": components["headers"]["Clew-Completeness"];
                     "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
                     "Clew-Warning": components["headers"]["Clew-Warning"];
                     [name: string]: unknown;
                 };
