@@ -31,6 +31,18 @@ func (e *Error) Error() string { return e.Msg }
 // HTTPStatus is the status of the response.
 func (e *Error) HTTPStatus() int { return e.Code }
 
+// Refused returns a querier's refusal as an error with status 400 and another message. It keeps the offer.
+func Refused(msg string, cause *traceql.RequestError) error { return &refusal{msg, cause} }
+
+type refusal struct {
+	msg   string
+	cause *traceql.RequestError
+}
+
+func (e *refusal) Error() string { return e.msg }
+func (e *refusal) Unwrap() error { return e.cause }
+func (*refusal) HTTPStatus() int { return http.StatusBadRequest }
+
 // PositionHeader says where the TraceQL in a parameter has a mistake, such as "line=1; column=3".
 const PositionHeader = "Clew-Error-Position"
 

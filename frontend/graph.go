@@ -3,7 +3,6 @@ package frontend
 import (
 	"context"
 	"errors"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -98,7 +97,7 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 		err = f.addDirectLinks(ctx, q, id, r, g)
 	}
 	if refused := new(traceql.RequestError); errors.As(err, &refused) {
-		return nil, &Error{http.StatusBadRequest, "dependencies: " + refused.Error()}
+		return nil, Refused("dependencies: "+refused.Error(), refused)
 	}
 	if err != nil {
 		return nil, err

@@ -99,9 +99,10 @@ func TestDependencies(t *testing.T) {
 		}
 	}
 	q := newEvaluated(t)
-	q.Err = &traceql.RequestError{Field: "q", Reason: "too much"}
-	if w := ft.Get(handlerOf(&ft.Querier{}, q, frontend.DefaultConfig(), frontend.Options{}), "/api/dependencies"); w.Code != 400 || !strings.Contains(w.Body.String(), "too much") {
-		t.Errorf("beyond a limit: %d %s", w.Code, w.Body)
+	q.Err = &traceql.RequestError{Field: "q", Reason: "too much", Offer: time.Hour}
+	if w := ft.Get(handlerOf(&ft.Querier{}, q, frontend.DefaultConfig(), frontend.Options{}), "/api/dependencies"); w.Code != 400 ||
+		!strings.Contains(w.Body.String(), "too much") || w.Header().Get(frontend.OfferHeader) != "1h" {
+		t.Errorf("beyond a limit: %d %v %s", w.Code, w.Header(), w.Body)
 	}
 }
 

@@ -96,7 +96,7 @@ func (a *api) askServices(ctx context.Context, id tenant.ID, what *monitored, q 
 	}
 	got, err := a.ql.QueryMetrics(ctx, id, req)
 	if refused, ok := errors.AsType[*traceql.RequestError](err); ok {
-		err = &frontend.Error{Code: http.StatusBadRequest, Msg: "metrics: " + refused.Error()}
+		err = frontend.Refused("metrics: "+refused.Error(), refused)
 	}
 	return got, err
 }

@@ -222,6 +222,20 @@ func TestMonitoringRange(t *testing.T) {
 	}
 }
 
+// overBudget refuses all metrics queries.
+type overBudget struct{ ft.TraceQL }
+
+func (*overBudget) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	return nil, &traceql.RequestError{Field: "q", Reason: "too much", Offer: time.Hour}
+}
+
+func TestMonitoringKeepsTheOffer(t *testing.T) {
+	w := ft.Get(handlerOf(&ft.Querier{}, &overBudget{}, frontend.DefaultConfig(), frontend.Options{}), "/api/metrics/calls?service=a")
+	if w.Code != 400 || w.Header().Get(frontend.OfferHeader) != "1h" {
+		t.Errorf("%d %v %s", w.Code, w.Header(), w.Body)
+	}
+}
+
 // TestMonitoringRefuses has requests that cannot be answered, and one for a service without spans.
 func TestMonitoringRefuses(t *testing.T) {
 	h := handlerOf(&ft.Querier{}, newCounting(t, nil), frontend.DefaultConfig(), frontend.Options{})

@@ -61,7 +61,7 @@ func (a *api) handler() http.Handler {
 // badRequest converts a traceql.RequestError to an error with status 400.
 func badRequest(err error) error {
 	if bad, ok := errors.AsType[*traceql.RequestError](err); ok {
-		return &frontend.Error{Code: http.StatusBadRequest, Msg: bad.Reason}
+		return frontend.Refused(bad.Reason, bad)
 	}
 	return err
 }
