@@ -72,6 +72,41 @@ func TestEchoesFromFewBlocks(t *testing.T) {
 	}
 }
 
+// TestRareEchoesBeyondFewBlocks has rare groups that are spread over more blocks than a sample has.
+func TestRareEchoesBeyondFewBlocks(t *testing.T) {
+	const blocks = 30
+	rare := map[string][]int{ // the blocks of their errors
+		"two": {0, 15}, "three": {1, 11, 21}, "four": {2, 9, 16, 23}, "also four": {3, 10, 17, 24},
+		"seven": {4, 8, 12, 18, 22, 26, 29}, "pairs": {5, 5, 13, 13, 19, 19, 27, 27},
+	}
+	rnd, l := rand.New(rand.NewPCG(testseed.New(t), 0)), fixtureOf(lab.InBucket(t))
+	for block := range blocks {
+		add := func(root step) {
+			l.request(rnd.Uint64(), time.Duration(block)*time.Minute+time.Duration(rnd.Int64N(50e9)), root)
+		}
+		for range 40 {
+			add(in("web", server, "failed", in("web", client, "slow").to("cache")))
+		}
+		for message, list := range rare {
+			for _, b := range list {
+				if b == block {
+					add(in("job", server, message, in("job", client, "no "+message).to("disk")))
+				}
+			}
+		}
+		l.AddBlock("a", 10_000)
+	}
+	conn, _ := querygrpctest.Serve(t, l.Querier)
+	l.via = call.Methods{Runner: call.To(querygrpc.NewClient("querier", conn, 1<<30))}
+	a := l.find(t.Context(), func(f *finder) { f.Echoes, f.Before, f.drawn = true, 0, 10 })
+	for message, list := range rare {
+		g := a.Groups[slices.IndexFunc(a.Groups, func(g *Group) bool { return g.Message == message })]
+		if a.Untraced > 0 || len(g.EchoOf) != 1 || g.EchoOf[0].Count != len(list) || len(list) < minTraced && g.EchoSample > 0 {
+			t.Errorf("%s from %d spans, with %d untraced groups: %s", message, g.EchoSample, a.Untraced, echoes(a))
+		}
+	}
+}
+
 // TestBlocksCountByTheirChance adds up the errors of many samples, in which the blocks have other names.
 func TestBlocksCountByTheirChance(t *testing.T) {
 	const samples, count = 2000, 40

@@ -40,6 +40,10 @@ const (
 // votes are the judged errors of one group.
 type votes struct {
 	spans int
+	// traces has those of the first minTraced.
+	traces []trace.ID
+	// byBlock is set if they suffice however few they are, because they include one of each block that has any.
+	byBlock bool
 	// read has them as they were read, and scaled by the number of traces that each stands for.
 	read, scaled weights
 	// round has the votes of all groups in the same traces.
@@ -65,6 +69,8 @@ type tracer struct {
 	exhausted map[string]bool
 	// blocks is the traceql.TraceFilter.Blocks of all rounds, so that only the first waits for the store.
 	blocks map[string]float64
+	// inBlocks says where the errors are, by name, if blocks leaves some out.
+	inBlocks []errorcount.BlockErrors
 	// oneIn is the number of errors that each searched one stands for.
 	oneIn float64
 
@@ -80,6 +86,9 @@ func (f *finder) newTracer(counted *errorcount.Answer) *tracer {
 	if counted.Spans > joinedRounds*f.traced && len(f.joined) == 0 {
 		c := chooseBlocks(counted.Blocks, f.drawn)
 		t.blocks, t.oneIn = c.oneIn, float64(counted.Spans)/float64(max(counted.Spans-c.leftOut, 1))
+		if c.leftOut > 0 {
+			t.inBlocks = slices.SortedFunc(slices.Values(counted.Blocks), func(a, b errorcount.BlockErrors) int { return cmp.Compare(a.Name, b.Name) })
+		}
 	}
 	return t
 }
@@ -87,11 +96,8 @@ func (f *finder) newTracer(counted *errorcount.Answer) *tracer {
 // trace runs further rounds, which prefer the first groups. It does not use their states. The counts do not depend on it,
 // so a search that fails only leaves groups untraced.
 func (t *tracer) trace(parent context.Context, groups []*Group, rounds int) {
-	half, cancelHalf := memory.WithHalfTheTime(parent)
-	defer cancelHalf()
-	ctx, cancel := context.WithTimeout(half, echoTime-t.took)
-	defer cancel()
-	defer func(began time.Time) { t.took += time.Since(began) }(time.Now())
+	ctx, done := t.withTimeLeft(parent)
+	defer done()
 	for end := t.rounds + rounds; t.rounds < end && !t.failed; t.rounds++ {
 		open := t.nextGroups(groups)
 		if len(open) == 0 {
@@ -102,6 +108,18 @@ func (t *tracer) trace(parent context.Context, groups []*Group, rounds int) {
 		for id := range open {
 			t.exhausted[id] = all
 		}
+	}
+}
+
+// withTimeLeft returns a context with the rest of echoTime. The time until done counts against that.
+func (t *tracer) withTimeLeft(parent context.Context) (_ context.Context, done func()) {
+	half, cancelHalf := memory.WithHalfTheTime(parent)
+	ctx, cancel := context.WithTimeout(half, echoTime-t.took)
+	began := time.Now()
+	return ctx, func() {
+		cancel()
+		cancelHalf()
+		t.took += time.Since(began)
 	}
 }
 
@@ -128,8 +146,8 @@ func (t *tracer) nextGroups(groups []*Group) map[string]*Group {
 func (t *tracer) setEchoes() {
 	complete := t.complete()
 	for _, g := range t.out.Groups {
-		if t.hasVotes(g, minTraced) {
-			t.votes[g.ID].apply(g, complete)
+		if v := t.votes[g.ID]; t.hasVotes(g, minTraced) || v != nil && v.byBlock {
+			v.apply(g, complete)
 			t.markRefusals(g)
 		} else {
 			t.out.Untraced++
@@ -170,26 +188,18 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 	for _, g := range open {
 		stored += storedCount(g)
 	}
-	fields := t.selected()
-	if t.Apart.needsClasses() { // they take as long as all other fields
-		fields += ", span:class"
-	}
 	// Many small groups would take all rounds, which then read the same traces several times.
 	rounds := 1
 	if len(open) > groupsOfRound && stored <= joinedRounds*t.traced {
 		rounds = joinedRounds
 	}
 	share := float64(rounds*t.traced) * t.oneIn / float64(stored)
-	selection := spans.Selection{
-		Query:  fmt.Sprintf("{ %s } && { } | select(%s, resource.service.namespace, %s)", t.narrowed(where), fields, origin.LinkFields),
-		Within: storage.TimeRange{Start: uint64(t.Start.UnixNano()), End: uint64(t.End.UnixNano())},
-		Sample: spans.ByHash(share, searchedSpans), SpansOfTrace: t.spansOfTrace, Page: tracedPage,
-	}
+	selection := t.tracesWith(where)
+	selection.Sample = spans.ByHash(share, searchedSpans)
 	selection.Sample.Blocks = t.blocks
 	found, read := map[string]*votes{}, 0
 	var early, late []cutTrace
-	reader := spans.Reader{Source: t.q, Tenant: t.tenant, MaxTraces: t.MaxTraces}
-	_, err = reader.Each(ctx, &selection, func(_ context.Context, page *traceql.SearchAnswer) error {
+	_, err = t.traceReader().Each(ctx, &selection, func(_ context.Context, page *traceql.SearchAnswer) error {
 		if t.blocks == nil && page.Sampled && len(page.Traces) == 0 {
 			t.oneIn *= float64(t.traced)
 		}
@@ -215,7 +225,7 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 	})
 	for _, cut := range [][]cutTrace{early, late} { // apart, or the search would ask all blocks in between
 		if err == nil && len(cut) > 0 {
-			err = t.judgeCut(ctx, reader, selection, cut, found)
+			err = t.judgeCut(ctx, selection, cut, found)
 		}
 	}
 	for id := range open {
@@ -226,6 +236,23 @@ func (t *tracer) sample(ctx context.Context, open map[string]*Group) (all bool, 
 	return share >= 1, err
 }
 
+// tracesWith selects the whole traces that have a span with a condition.
+func (t *tracer) tracesWith(where string) spans.Selection {
+	fields := t.selected()
+	if t.Apart.needsClasses() { // they take as long as all other fields
+		fields += ", span:class"
+	}
+	return spans.Selection{
+		Query:  fmt.Sprintf("{ %s } && { } | select(%s, resource.service.namespace, %s)", t.narrowed(where), fields, origin.LinkFields),
+		Within: storage.TimeRange{Start: uint64(t.Start.UnixNano()), End: uint64(t.End.UnixNano())}, SpansOfTrace: t.spansOfTrace, Page: tracedPage,
+	}
+}
+
+// traceReader reports no gaps, because the counts do not depend on it.
+func (t *tracer) traceReader() spans.Reader {
+	return spans.Reader{Source: t.q, Tenant: t.tenant, MaxTraces: t.MaxTraces}
+}
+
 // cutTrace is a trace of the sample that crosses an end of the time range.
 type cutTrace struct {
 	id         trace.ID
@@ -234,7 +261,7 @@ type cutTrace struct {
 }
 
 // judgeCut reads some traces again, because a cause may lie beyond the time range.
-func (t *tracer) judgeCut(ctx context.Context, reader spans.Reader, s spans.Selection, cut []cutTrace, found map[string]*votes) error {
+func (t *tracer) judgeCut(ctx context.Context, s spans.Selection, cut []cutTrace, found map[string]*votes) error {
 	oneIn := map[trace.ID]float64{}
 	first, last := uint64(max(t.Start.Add(-spanMargin).UnixNano(), 1)), uint64(t.End.Add(spanMargin).UnixNano())
 	s.Within = storage.TimeRange{Start: last, End: first}
@@ -244,7 +271,7 @@ func (t *tracer) judgeCut(ctx context.Context, reader spans.Reader, s spans.Sele
 		s.Within.End = max(s.Within.End, min(c.end+1, last))
 	}
 	s.Sample = spans.ByID(slices.Collect(maps.Keys(oneIn)))
-	_, err := reader.Each(ctx, &s, func(_ context.Context, page *traceql.SearchAnswer) error {
+	_, err := t.traceReader().Each(ctx, &s, func(_ context.Context, page *traceql.SearchAnswer) error {
 		for i := range page.Traces {
 			t.judge(&page.Traces[i], oneIn[page.Traces[i].ID], found)
 		}
@@ -276,7 +303,9 @@ func (t *tracer) judge(match *traceql.TraceMatch, oneIn float64, found map[strin
 				found[id] = &votes{round: found}
 			}
 			v, isEcho := found[id], n.origin != n && (origin != id || n.probe != nil || n.wrapsOrigin())
-			v.spans++
+			if v.spans++; v.spans <= minTraced {
+				v.traces = append(v.traces, match.ID)
+			}
 			v.read.add(n, origin, isEcho, 1)
 			v.scaled.add(n, origin, isEcho, max(oneIn, 1))
 		}

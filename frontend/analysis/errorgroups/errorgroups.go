@@ -216,6 +216,7 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	if f.Echoes {
 		f.quoteLoggedLines(ctx)
 		t.trace(ctx, groups, echoRounds-1)
+		t.traceRare(ctx, groups)
 		t.setEchoes()
 		if err := ctx.Err(); err != nil {
 			return nil, err

@@ -63,7 +63,7 @@ func (t *Table) Bytes() (n int64) {
 func (t *Table) Add(l *List) { t.add(l, nil) }
 
 // add also counts the errors in byGroup, unless that is nil.
-func (t *Table) add(l *List, byGroup map[*Group]int) {
+func (t *Table) add(l *List, byGroup map[*Group]inBlock) {
 	byCell := make([]Share, len(l.cells))
 	for i, start := range l.starts {
 		if start >= t.req.Start && start < t.req.End {
@@ -101,7 +101,7 @@ func (t *Table) add(l *List, byGroup map[*Group]int) {
 		}
 		groupOf[n] = g
 		if byGroup != nil {
-			byGroup[g] += byKind[n].Count
+			byGroup[g] = inBlock{byGroup[g].errors + byKind[n].Count, k.newest.trace}
 		}
 		g.offer(k.newest)
 		g.Code = max(g.Code, k.Code) // the kinds of a group may differ in it, and their order must not matter
