@@ -32,17 +32,26 @@ func newFrontDecoder() *zstd.Decoder {
 	return d
 }
 
-// takeFrontDecoder does not wait, because the users of all frontDecoders may be waiting for a disk.
+// extraDecoders limits the decoders that are made for one use, because the users of all frontDecoders may be waiting for a disk.
+var extraDecoders = make(chan struct{}, 2*cap(frontDecoders))
+
 func takeFrontDecoder() (z *zstd.Decoder, done func()) {
 	select {
 	case z = <-frontDecoders:
-		return z, func() {
-			_ = z.Reset(nil) // release the reference to the input
-			frontDecoders <- z
-		}
 	default:
-		z = newFrontDecoder()
-		return z, z.Close
+		select {
+		case z = <-frontDecoders:
+		case extraDecoders <- struct{}{}:
+			z = newFrontDecoder()
+			return z, func() {
+				z.Close()
+				<-extraDecoders
+			}
+		}
+	}
+	return z, func() {
+		_ = z.Reset(nil) // release the reference to the input
+		frontDecoders <- z
 	}
 }
 
