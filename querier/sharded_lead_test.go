@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -134,10 +135,16 @@ func tenantOfOneBlock(t *testing.T) *largeTenant {
 	return l
 }
 
-// TestSummarizedBlocksStayWhole checks that shards do not scan a block whose summary one querier would read.
+// TestSummarizedBlocksStayWhole checks that shards do not scan a block whose summary one querier would read. A
+// small block is divided, because shards of 0.6.0 divide it.
 func TestSummarizedBlocksStayWhole(t *testing.T) {
 	l := tenantOfOneBlock(t)
 	(&fleet{t: t, blocks: l.blocks}).summarize()
+	if rows := l.ledWork(8, 100, aggregatingQueries(t)["errors"]).rows; slices.Min(rows) == 0 {
+		t.Errorf("eight queriers scanned %v rows of a small block", rows)
+	}
+	defer func(before uint64) { corrections.LargeRows = before }(corrections.LargeRows)
+	corrections.LargeRows = 2000
 	start, end := uint64(minutesBegin.UnixNano()), uint64(minutesBegin.Add(time.Hour).UnixNano())
 	var answers []string
 	for _, queriers := range []int{1, 8} {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
@@ -71,11 +72,12 @@ func (v View) MayHave(k corrections.Kind) bool {
 	return ok && v.isAsStored() && store.MayHave(k, v.source().Entry) && plan.UsesSummaries(v.set.Rules)
 }
 
-// KeepSummarizedWhole keeps the blocks that may have summaries from being divided by row group. Call it before Divide.
+// KeepSummarizedWhole keeps the large blocks that may have summaries from being divided by row group. Call it before Divide.
 func (s *Set) KeepSummarizedWhole() {
+	now := time.Now()
 	s.KeepWhole(func(i int32) bool {
 		// All shards must decide alike, and only some may know that a pending redaction does not affect a block.
-		return len(s.redactions.pending(i)) == 0 && s.View(i).MayHaveSummaries()
+		return len(s.redactions.pending(i)) == 0 && s.View(i).MayHaveSummaries() && corrections.StaysWhole(s.Sources[i].Entry, now)
 	})
 }
 

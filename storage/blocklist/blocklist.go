@@ -25,6 +25,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // Options configure a List.
@@ -33,6 +34,8 @@ type Options struct {
 	Now        func() time.Time // timestamps new blocks; nil means time.Now
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
+	// Writes returns what the cluster writes, and so which summaries it has. nil means versions.Newest.
+	Writes func() versions.Set
 }
 
 // List gives access to the blocks of all tenants in a store. It is safe for concurrent use.
@@ -54,6 +57,9 @@ func New(store backend.Store, manifests *manifest.Manifests, opts Options) *List
 	}
 	if opts.Now == nil {
 		opts.Now = time.Now
+	}
+	if opts.Writes == nil {
+		opts.Writes = versions.Newest
 	}
 	l := &List{store: store, manifests: manifests, opts: opts, traceIndexes: traceindex.New(store, opts.Logger), duplicateIndexes: duplicates.NewTables(store, opts.Logger)}
 	l.m = newMetrics(opts.Registerer, l)
@@ -116,7 +122,9 @@ func (l *List) HourlyDuplicateIndex(ctx context.Context, id tenant.ID, h duplica
 }
 
 // MayHave reports whether the compactor computes edge deltas or summaries of a kind for the block.
-func (l *List) MayHave(k corrections.Kind, e *manifest.Entry) bool { return k.Due(e, l.opts.Now()) }
+func (l *List) MayHave(k corrections.Kind, e *manifest.Entry) bool {
+	return k.Due(e, l.opts.Now()) && (!k.IsSummary() || corrections.MaySummarize(e, l.opts.Writes().MayMigrate()))
+}
 
 // Correction returns the encoded edge deltas, or the summary, with the given name. ok is false if the object is
 // missing or unreadable.

@@ -14,9 +14,11 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 var stream = block.Coverage{Boot: uuid.UUID{1}, Builder: "i", Incarnation: uuid.UUID{2}}
@@ -231,6 +233,16 @@ func TestUpload(t *testing.T) {
 		}
 		if names, err := stage.Folders(t.Context(), "a/blocks/"); len(names) != 0 || err != nil {
 			t.Errorf("discarded: %v, %v", names, err)
+		}
+	}
+}
+
+func TestSmallBlocksHaveNoSummariesDuringAnUpgrade(t *testing.T) {
+	small, large := &manifest.Entry{Normal: manifest.Part{Rows: corrections.MinRows}}, &manifest.Entry{Normal: manifest.Part{Rows: corrections.LargeRows}}
+	for _, writes := range []versions.Set{versions.Oldest, versions.Newest()} {
+		l := blocklist.New(nil, nil, blocklist.Options{Writes: func() versions.Set { return writes }})
+		if l.MayHave(corrections.Summaries, small) != writes.MayMigrate() || !l.MayHave(corrections.Summaries, large) || !l.MayHave(corrections.Split, small) {
+			t.Errorf("a cluster that writes %+v expects other objects than its compactor stores", writes)
 		}
 	}
 }

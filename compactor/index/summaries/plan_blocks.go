@@ -35,19 +35,17 @@ type blockPlan struct {
 type blockTask struct {
 	rulesID, rules string
 	own            pieces
-	mayGoBack      bool // to 0.6.0
+	mayMigrate     bool
 }
 
-// has reports whether a block is to get summaries from this compactor. 0.6.0 looks for those of a tenant only while it
-// has a large normal part, so others would outlive their blocks after a rollback.
+// has reports whether a block is to get summaries from this compactor.
 func (t *blockTask) has(e *manifest.Entry) bool {
-	isLarge := e.Normal.Rows >= corrections.LargeRows
-	return t.own.has(e.ID) && corrections.PartOf(e).Rows >= corrections.MinRows && (isLarge || !t.mayGoBack)
+	return t.own.has(e.ID) && corrections.MaySummarize(e, t.mayMigrate)
 }
 
 func (k *Keeper) blockTask() *blockTask {
 	rules := k.Rules(k.ID)
-	return &blockTask{rulesID: rules.ID(), rules: rules.String(), own: *k.ownPieces(), mayGoBack: !k.Writes().MayMigrate()}
+	return &blockTask{rulesID: rules.ID(), rules: rules.String(), own: *k.ownPieces(), mayMigrate: k.Writes().MayMigrate()}
 }
 
 // UpdateBlocks keeps the local kinds of this compactor's blocks, newest first. Env.Working must be held.

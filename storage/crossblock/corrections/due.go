@@ -50,6 +50,19 @@ func SummariesDue(e *manifest.Entry, now time.Time) bool {
 	return p.Rows >= MinRows && (e.Level >= manifest.HourLevel || now.Sub(newest) > MergeAge)
 }
 
+// MaySummarize reports whether a cluster stores the summaries of a block once they are due. 0.6.0 looks for those of a
+// tenant only while it has a large normal part, so others would outlive their blocks after a rollback.
+func MaySummarize(e *manifest.Entry, mayMigrate bool) bool {
+	return PartOf(e).Rows >= MinRows && (mayMigrate || e.Normal.Rows >= LargeRows)
+}
+
+// StaysWhole reports whether shards leave a block undivided for the sake of its summaries. All shards must decide
+// alike, so these are the blocks that 0.6.0 summarizes.
+func StaysWhole(e *manifest.Entry, now time.Time) bool {
+	const unmergedAge = 2 * time.Hour
+	return e.Normal.Rows >= LargeRows && (e.Level >= manifest.HourLevel || now.Sub(time.Unix(0, e.Committed)) > unmergedAge)
+}
+
 // Due reports whether the object of the kind that is named after a block is worth computing and fetching.
 func (k Kind) Due(e *manifest.Entry, now time.Time) bool {
 	switch {
