@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -45,6 +46,8 @@ const (
 	aheadBatches = 4
 	// guessedTraces is the size of the largest block whose sections are requested before its value filter has answered.
 	guessedTraces = 16 << 10
+	// A stored summary is estimated at summarySpanBytes for each span of its block, and at least leastSummaryBytes.
+	summarySpanBytes, leastSummaryBytes = 1, 64 << 10
 )
 
 // Lookahead requests what a query will need of later blocks from object storage, while the query reads earlier ones. Each
@@ -152,7 +155,7 @@ func (l *Lookahead) RequestHeaders(sources []int32, needs func(source int32) Nee
 	for _, i := range sources {
 		if part := l.remote(i); part != nil && part.Block().LacksHeader() {
 			n := needs(i)
-			if l.requestSummary(n); n.Sections != 0 {
+			if l.requestSummary(part, n); n.Sections != 0 {
 				list = append(list, &aheadBlock{Needs: n, part: part})
 			}
 		}
@@ -163,9 +166,18 @@ func (l *Lookahead) RequestHeaders(sources []int32, needs func(source int32) Nee
 	}
 }
 
-func (l *Lookahead) requestSummary(n Needs) {
-	if n.Summary != nil && memory.Of(l.ctx).Plentiful() {
-		l.run(n.Summary)
+// requestSummary reserves memory until the summary is in the cache. Its size is known only when it has arrived.
+func (l *Lookahead) requestSummary(of *block.Part, n Needs) {
+	held := memory.Of(l.ctx).Query()
+	if n.Summary == nil || !held.Plentiful() {
+		return
+	}
+	bytes := int64(min(max(of.Block().Meta().Rows*summarySpanBytes, leastSummaryBytes), corrections.MaxBytes))
+	if held.Spare(bytes) {
+		l.run(func(ctx context.Context) {
+			defer held.Release(bytes)
+			n.Summary(ctx)
+		})
 	}
 }
 
@@ -216,7 +228,7 @@ func (l *Lookahead) Request(sources []int32, needs func(source int32) Needs) (fi
 	}
 	planHeaders(list)
 	for _, b := range list {
-		if l.requestSummary(b.Needs); b.Sections != 0 || b.Columns != nil {
+		if l.requestSummary(b.part, b.Needs); b.Sections != 0 || b.Columns != nil {
 			l.run(func(ctx context.Context) { _ = l.request(ctx, b) }) // the query meets an error itself
 		}
 	}
