@@ -102,7 +102,7 @@ func TestFailingBlocks(t *testing.T) {
 		if len(list) == 0 {
 			continue
 		}
-		q := newQuerier(live, blocks)
+		q := newQuerier(live, blocks.inRound(round))
 		for range 12 {
 			bad := blocks.objects(list[rng.IntN(len(list))].ID)
 			bad.fail.Store(true)

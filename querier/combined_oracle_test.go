@@ -311,7 +311,7 @@ func TestCombinedOracle(t *testing.T) {
 			t.Fatalf("with tombstones and all rules, no query has taken the step %q", missingStep(steps))
 		}
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
-		f := newFleet(t, rng)
+		f := newFleetOfRound(t, rng, round)
 		withRestartsAndRareNames(f)
 		withSampling(f)
 		f.blocks.notes = notes{}
@@ -388,5 +388,5 @@ func (f *fleet) querierWithout(rules ...string) *querier.Querier {
 	}
 	cfg := querier.DefaultConfig()
 	cfg.MaxMetricsRange = 100 * 365 * 24 * time.Hour
-	return querier.New(cfg, recent, f.blocks, querier.Options{WithoutRules: rules})
+	return querier.New(cfg, recent, f.blocks.inRound(f.round), querier.Options{WithoutRules: rules})
 }

@@ -94,6 +94,9 @@ func withCopiesInEveryPlace(t *testing.T, pushes [3][]*oSpan, check func(*testin
 			}
 		}
 		t.Run(place, func(t *testing.T) { check(t, newQuerier(live, blocks)) })
+		if len(blocks.list()) > 0 {
+			t.Run(place+" in a bucket", func(t *testing.T) { check(t, newQuerier(live, inBucket{blocks})) })
+		}
 		if len(live) > 0 {
 			t.Run(place+" over gRPC", func(t *testing.T) { check(t, newQuerier(overGRPC(t, live, nil), blocks)) })
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -18,6 +19,15 @@ import (
 type inBucket struct{ *memoryBlocks }
 
 func (inBucket) Prefetch(context.Context, tenant.ID) {}
+
+// inRound puts the blocks into a bucket in half of the rounds of an oracle, both even and odd ones. Queries then read more
+// at a time.
+func (s *memoryBlocks) inRound(round int) querier.Blocks {
+	if (round+1)/2%2 == 1 {
+		return inBucket{s}
+	}
+	return s
+}
 
 // hourlyTrace is the ID of a trace that is in the blocks of its hour and of the next.
 func hourlyTrace(hour int) trace.ID {

@@ -42,6 +42,7 @@ type fleet struct {
 	blocks  *memoryBlocks
 	querier *querier.Querier
 	spans   [][]byte // not pushed yet
+	round   int      // for memoryBlocks.inRound
 	earlier bool     // most blocks are as 0.6.0 wrote them
 
 	pushed  [][]byte
@@ -50,8 +51,10 @@ type fleet struct {
 	deleted []trace.ID
 }
 
-func newFleet(t *testing.T, rng *rand.Rand) *fleet {
-	f := &fleet{t: t, rng: rng,
+func newFleet(t *testing.T, rng *rand.Rand) *fleet { return newFleetOfRound(t, rng, 0) }
+
+func newFleetOfRound(t *testing.T, rng *rand.Rand, round int) *fleet {
+	f := &fleet{t: t, rng: rng, round: round,
 		live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng)), inBlock: map[*manifest.Entry][][]byte{},
 		spans: rollupstest.RandomSpans(rng, minutesBegin, 3+rng.IntN(25))}
 	for i := range f.spans { // most come with their neighbours
@@ -65,7 +68,7 @@ func newFleet(t *testing.T, rng *rand.Rand) *fleet {
 		f.far = remotetest.New(t, pick[remote.Evaluate](rng, nil, pushdown.Evaluate))
 		recent = remoteRecent{recent, f.far}
 	}
-	f.querier = newWithin(anyBudget(rng), recent, f.blocks, pick[setting.Bytes](rng, 0, 20<<10, 64<<20, 64<<20, 64<<20))
+	f.querier = newWithin(anyBudget(rng), recent, f.blocks.inRound(round), pick[setting.Bytes](rng, 0, 20<<10, 64<<20, 64<<20, 64<<20))
 	return f
 }
 
@@ -222,7 +225,7 @@ func TestRollupsOracle(t *testing.T) {
 	seed, steps := testseed.New(t), map[string]int{}
 	for round := range minutesRounds(t) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
-		f := newFleet(t, rng)
+		f := newFleetOfRound(t, rng, round)
 		f.varySpans(round)
 		var usual []*rollups.Request
 		for range 3 {
@@ -263,7 +266,7 @@ func TestRollupsOfFailingBlocks(t *testing.T) {
 	seed, named := testseed.New(t), 0
 	for round := 0; round < minutesRounds(t)*2 || named == 0 && round < 200; round++ {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
-		f := newFleet(t, rng)
+		f := newFleetOfRound(t, rng, round)
 		for range 6 {
 			f.push()
 			f.cut()

@@ -219,7 +219,7 @@ func TestShardedOracle(t *testing.T) {
 			t.Fatalf("the queries had at most %.1f shards", shards)
 		}
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
-		f := newFleet(t, rng)
+		f := newFleetOfRound(t, rng, round)
 		withRestartsAndRareNames(f)
 		withSampling(f)
 		hasCopies := round%2 == 1
@@ -417,7 +417,7 @@ func (b withoutBlock) Open(id tenant.ID, e *manifest.Entry) (*block.Block, error
 func TestBlockFailsInOneShard(t *testing.T) {
 	seed, repeated := testseed.New(t), [2]float64{}
 	for round := 0; round < effort.Size(t, 4, minutesRounds(t)) || min(repeated[0], repeated[1]) == 0 && round < 100; round++ {
-		f := newFleet(t, rand.New(rand.NewPCG(seed, uint64(round))))
+		f := newFleetOfRound(t, rand.New(rand.NewPCG(seed, uint64(round))), round)
 		for range 6 {
 			f.push()
 			f.cut()

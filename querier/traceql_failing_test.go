@@ -26,7 +26,7 @@ func TestTraceQLFailingBlocks(t *testing.T) {
 		if len(list) == 0 {
 			continue
 		}
-		e := traceqltest.EngineOf(newWithin(anyBudget(rng), live, blocks, 64<<20))
+		e := traceqltest.EngineOf(newWithin(anyBudget(rng), live, blocks.inRound(round), 64<<20))
 		for range 10 {
 			search, metrics := traceqltest.RandomSearch(rng), traceqltest.RandomMetrics(rng)
 			bad := blocks.objects(list[rng.IntN(len(list))].ID)
