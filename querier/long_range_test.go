@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/internal/setting"
@@ -67,13 +70,16 @@ func (f *longStore) slowDown() {
 	}
 }
 
+func (f *longStore) request(t *testing.T, back time.Duration) *traceql.MetricsRequest {
+	return &traceql.MetricsRequest{Query: parse(t, countedByUserOfOrder), Start: uint64(f.end.Add(-back).UnixNano()), End: uint64(f.end.UnixNano()), Instant: true}
+}
+
 // count asks a new querier about the newest spans. It returns their number, and the bytes that were read.
 func (f *longStore) count(ctx context.Context, t *testing.T, cfg querier.Config, back time.Duration) (a *traceql.MetricsAnswer, counted int, bytes int64, err error) {
 	for _, o := range f.blocks.files {
 		o.bytes.Store(0)
 	}
-	req := &traceql.MetricsRequest{Query: parse(t, countedByUserOfOrder), Start: uint64(f.end.Add(-back).UnixNano()), End: uint64(f.end.UnixNano()), Instant: true}
-	a, err = querier.New(cfg, sets{}, f.blocks, querier.Options{}).QueryMetrics(ctx, tenant.Single, req)
+	a, err = querier.New(cfg, sets{}, f.blocks, querier.Options{}).QueryMetrics(ctx, tenant.Single, f.request(t, back))
 	for _, o := range f.blocks.files {
 		bytes += o.bytes.Load()
 	}
@@ -166,7 +172,62 @@ func TestTimeBoundsALongRange(t *testing.T) {
 			t.Fatalf("a day without the time for it: %d spans, %v, %+v", counted, err, a)
 		}
 		f.mustFit(within(t.Context(), perDay*3/4), t, cfg, a.Offer())
+
+		// Nor is a range that an operator has allowed.
+		limited := cfg
+		limited.MaxMetricsRange = allDays
+		if a, counted, _, err = f.count(within(t.Context(), 7*perDay), t, limited, allDays); err != nil || !a.OutOfTime() || counted == 0 {
+			t.Errorf("within querier.max_metrics_range: %d spans, %v", counted, err)
+		}
+
+		// Blocks that hang are named, and their time is not blamed on the range.
+		list := f.blocks.list()
+		for hung := 1; hung <= 2; hung++ {
+			f.blocks.objects(list[2*hung].ID).hang.Store(true)
+			a, counted, _, err = f.count(within(t.Context(), 200*perDay), t, cfg, allDays)
+			if err != nil || len(a.Completeness.Failed) != hung || counted != (len(list)-hung)*perBlock {
+				t.Fatalf("%d blocks hang: %d spans, %v", hung, counted, err)
+			}
+		}
+		f.blocks.objects(list[2].ID).hang.Store(false)
+		f.blocks.objects(list[4].ID).hang.Store(false)
+
+		// Nor is that of one slow read.
+		f.blocks.objects(list[2].ID).read = sync.OnceFunc(func() { time.Sleep(10 * perDay) })
+		f.mustFit(within(t.Context(), 40*perDay), t, cfg, allDays)
 	})
+}
+
+// TestCachedBlocksAreNotForecast refreshes a dashboard that has time for its newest day, but not for all days.
+func TestCachedBlocksAreNotForecast(t *testing.T) {
+	f, cfg := newLongStore(t), querier.DefaultConfig()
+	cfg.Concurrency = 1
+	f.mustFit(t.Context(), t, cfg, allDays) // creates shared state outside the bubble
+	testwait.Bubble(t, func(t *testing.T) {
+		f.slowDown()
+		q, req := querier.New(cfg, sets{}, f.blocks, querier.Options{}), f.request(t, allDays+wholeDay)
+		req.Instant, req.Step, req.End = false, uint64(time.Hour), req.End-uint64(wholeDay)
+		began := time.Now()
+		if _, err := q.QueryMetrics(t.Context(), tenant.Single, req); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Since(began)/4)
+		defer cancel()
+		req.Start, req.End = req.Start+uint64(wholeDay), req.End+uint64(wholeDay)
+		if a, err := q.QueryMetrics(ctx, tenant.Single, req); err != nil || !a.Complete() {
+			t.Errorf("the refresh: %v, %+v", err, a)
+		}
+	})
+}
+
+func TestARefusalCountsOnce(t *testing.T) {
+	f, cfg, reg := newLongStore(t), querier.DefaultConfig(), prometheus.NewRegistry()
+	cfg.MaxReadBytes = setting.Bytes(f.mustFit(t.Context(), t, cfg, allDays) / 10)
+	_, err := querier.New(cfg, sets{}, f.blocks, querier.Options{Registerer: reg}).QueryMetrics(t.Context(), tenant.Single, f.request(t, allDays))
+	_ = refusalOf(t, err, "querier.max_read_bytes")
+	if n := sumOf(t, reg, "clew_querier_queries_limited_total", ""); n != 1 {
+		t.Errorf("counted %v times", n)
+	}
 }
 
 func TestLimitOnTheRangeHolds(t *testing.T) {

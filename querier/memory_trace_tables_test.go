@@ -24,6 +24,11 @@ func anyBudget(rng *rand.Rand) *memory.Budget {
 	if rng.IntN(2) == 0 {
 		return nil
 	}
+	return scarceBudget()
+}
+
+// scarceBudget is never plentiful, but refuses nothing.
+func scarceBudget() *memory.Budget {
 	b := memory.New(1, "key", func() int64 { return 6 << 40 }, nil)
 	others, _ := b.Account(context.Background())
 	memory.Of(others).Try(1 << 40)

@@ -93,7 +93,7 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	if err != nil {
 		return c, err
 	}
-	return view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "metrics", Shard: req.Shard, Explain: req.Explain, IsLong: isLong(within)}, func(ctx context.Context, s *view.Set) error {
+	return view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "metrics", Shard: req.Shard, Explain: req.Explain, IsLong: q.isLong(id, within)}, func(ctx context.Context, s *view.Set) error {
 		s.DependsOn(scan.DerivedIn(req.Query))
 		if req.Query.ReadsWeights() {
 			s.DependsOnWeights(req.Start)
@@ -110,12 +110,14 @@ func (q *Querier) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reques
 	if req.From == req.To {
 		return new(rollups.Answer), nil
 	}
+	isLong := false
 	if needs := rollup.Needs(req); plan.ReadsSpans(needs, q.env.Rules) { // otherwise not even the tenant's limit applies
 		if err := q.checkRange(id, req.Within(), needs); err != nil {
 			return nil, err
 		}
+		isLong = q.isLong(id, req.Within())
 	}
-	return runKind(ctx, q, call.Rollups, snapshot.Request{Tenant: id, Kind: "minutes", Explain: req.Explain, IsLong: isLong(req.Within())}, func(ctx context.Context, s *view.Set) (*rollups.Answer, error) {
+	return runKind(ctx, q, call.Rollups, snapshot.Request{Tenant: id, Kind: "minutes", Explain: req.Explain, IsLong: isLong}, func(ctx context.Context, s *view.Set) (*rollups.Answer, error) {
 		s.DependsOn(derived.Parts{Operations: req.By&rollups.ByOperation != 0, Environments: req.View().Needs()&rollups.ByEnvironment != 0})
 		if req.Weighted {
 			s.DependsOnWeights(req.Within().Start)
@@ -124,8 +126,10 @@ func (q *Querier) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reques
 	})
 }
 
-func isLong(within storage.TimeRange) bool {
-	return within.Length(time.Now()) > uint64(plan.UsualRange)
+// isLong is snapshot.Request.IsLong. An operator who has set a limit wants the ranges within it to be attempted.
+func (q *Querier) isLong(id tenant.ID, within storage.TimeRange) bool {
+	isLimited := q.cfg.MaxMetricsRange > 0 || q.env.Limits.Of(id).Query.MaxMetricsRange > 0
+	return !isLimited && within.Length(time.Now()) > uint64(plan.UsualRange)
 }
 
 // checkRange refuses a metrics query over more time than the tenant may ask for. If its plan reads

@@ -100,6 +100,10 @@ func (o outgrown) Unwrap() error { return o.error }
 
 // withFork calls add with a fork from a pool, and charges what that grows by.
 func (j *Job[A]) withFork(ctx context.Context, pool *forks[A], v view.View, add func(A) error) error {
+	if !v.Remote() && !pool.apart {
+		j.inUse <- struct{}{}
+		defer func() { <-j.inUse }()
+	}
 	if !v.Remote() && pool.areLarge.Load() { // more sources may be read at a time than the query has memory for forks
 		j.turns <- struct{}{}
 		defer func() { <-j.turns }()

@@ -8,8 +8,10 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clewtrace/clew/internal/engine"
@@ -20,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/cache"
 )
 
 // Aggregator accumulates the result of a query. One goroutine at a time uses it.
@@ -66,6 +69,8 @@ type Job[A Aggregator[A]] struct {
 	Multiply func(a A, n uint32)
 	// Partials, if not nil, has each view aggregated by itself, so that its result can be cached.
 	Partials Partials[A]
+	// PartialKey, if not nil, returns a key that identifies the query of Partials and some inputs.
+	PartialKey func(inputs cache.Digest) cache.Key
 
 	// Views, if not nil, divides sources into the views that are read. By default each is one.
 	Views func(ctx context.Context, sources []int32) ([]view.View, error)
@@ -85,16 +90,19 @@ type Job[A Aggregator[A]] struct {
 	// AfterPass, if not nil, adds what depends on several sources. If a source fails meanwhile,
 	// the job starts again.
 	AfterPass func(ctx context.Context) error
-	// KeepOpen keeps all blocks open, because the result refers to their batches.
-	KeepOpen bool
+	// RefersToBatches says that an aggregator holds batches that it has observed. A Partial does not.
+	RefersToBatches bool
 
 	// Total is the result. While the job runs, it lacks what forks hold.
 	Total A
 
-	charged int64 // for Total
+	charged      int64       // for Total
+	chargedSplit int64       // for seen.Split
+	keepsOpen    atomic.Bool // the result refers to batches of a block
 	// busy is how long the pass has taken, without the time in which it only waited for sources that hung.
 	busy  time.Duration
 	forks forks[A]
+	inUse chan struct{} // limits those that are in use, of which a round of small blocks would take hundreds
 	turns chan struct{} // limits the large forks that are in use
 
 	forecast *snapshot.Forecast // of the pass
@@ -134,8 +142,8 @@ func (j *Job[A]) Run(ctx context.Context) error {
 			s.Completeness.SourcesRead = len(s.Working(j.Sources))
 			return ctx.Err()
 		}
-		memory.Of(ctx).Query().Release(j.charged)
-		j.charged, j.seen, j.progress, j.points = 0, Seen{}, nil, nil // what was reported as final must not change
+		memory.Of(ctx).Query().Release(j.charged + j.chargedSplit)
+		j.charged, j.chargedSplit, j.seen, j.progress, j.points = 0, 0, Seen{}, nil, nil // what was reported as final must not change
 	}
 }
 
@@ -143,6 +151,7 @@ func (j *Job[A]) Run(ctx context.Context) error {
 func (j *Job[A]) pass(ctx context.Context) (again bool, err error) {
 	s := j.Set
 	s.Begin(j.Unit, j.Sources)
+	j.inUse = make(chan struct{}, max(s.Concurrency, ConcurrentBatches))
 	j.turns = make(chan struct{}, ConcurrentBatches)
 	j.Total, j.forks.from, j.busy = j.Empty.Fork(), j.Empty, 0
 	if j.BeforePass != nil {
@@ -161,6 +170,7 @@ func (j *Job[A]) pass(ctx context.Context) (again bool, err error) {
 		return false, err
 	}
 	j.forecast = s.NewForecast(ctx, left, plan.Scans(j.Needs, s.Rules))
+	j.skipLikelyCached(left)
 	if err := j.rounds(ctx, left); err != nil {
 		return false, err
 	}
@@ -205,7 +215,7 @@ func (j *Job[A]) rounds(ctx context.Context, left []int32) error {
 // round plans and reads some sources, and looks ahead at later ones.
 func (j *Job[A]) round(ctx context.Context, sources []int32, ahead *snapshot.Lookahead, later []int32) error {
 	s := j.Set
-	if !j.KeepOpen {
+	if !j.keepsOpen.Load() {
 		s.FreeMemory(ctx)
 	}
 	views, err := j.prepare(ctx, sources)
@@ -266,7 +276,14 @@ func (j *Job[A]) round(ctx context.Context, sources []int32, ahead *snapshot.Loo
 		}
 		j.seen.Split = append(j.seen.Split, list...)
 	}
-	return ctx.Err()
+	return cmp.Or(ctx.Err(), j.chargeSplit(ctx))
+}
+
+// chargeSplit charges the query for what the list of split traces has grown by.
+func (j *Job[A]) chargeSplit(ctx context.Context) error {
+	more := int64(cap(j.seen.Split))*split.TraceBytes - j.chargedSplit
+	j.chargedSplit += more
+	return memory.Of(ctx).Query().Grown(more)
 }
 
 func (j *Job[A]) factsOf(v view.View) plan.Source {

@@ -54,7 +54,7 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	}
 	j := &Job[*metrics.Aggregator]{Set: s, Needs: m.Needs(), Unit: view.Traces, Sources: sources, Empty: m,
 		Observe: observeMetrics, MayMatch: (*metrics.Aggregator).MayMatch, Programs: m.Programs(), Pushdown: pushDownMetrics}
-	j.KeepOpen = j.Needs.SomeSpans
+	j.RefersToBatches = j.Needs.SomeSpans
 	x := newExemplarSearch(j)
 	j.Rollup = func(ctx context.Context, to *metrics.Aggregator, v view.View) (bool, error) {
 		return metricsFromRollup(ctx, x, to, v)
@@ -74,7 +74,7 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	}
 	if overall.Store && !m.IsCompare() {
 		if p := newMetricsPartials(j, x); p != nil {
-			j.Partials, j.AddSplit = p, p.addSplitTraces
+			j.Partials, j.PartialKey, j.AddSplit = p, p.keyWith, p.addSplitTraces
 		}
 	}
 	j.Days, j.AddDay = days, newSums(j).addDay

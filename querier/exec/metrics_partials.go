@@ -49,8 +49,10 @@ func newMetricsPartials(j *Job[*metrics.Aggregator], search *exemplarSearch) *me
 	return p
 }
 
-func (p *metricsPartials) queryKey() cache.Key {
-	return p.key(p.job.Empty.Steps().Step, cache.Digest{})
+func (p *metricsPartials) queryKey() cache.Key { return p.keyWith(cache.Digest{}) }
+
+func (p *metricsPartials) keyWith(inputs cache.Digest) cache.Key {
+	return p.key(p.job.Empty.Steps().Step, inputs)
 }
 
 func (p *metricsPartials) key(step uint64, inputs cache.Digest) cache.Key {

@@ -69,6 +69,9 @@ func (j *Job[A]) read(ctx context.Context, r reading) error {
 			}
 		}
 	}
+	if _, isBlock := j.Set.Sources[r.Source].BlockKey(); isBlock && j.RefersToBatches {
+		j.keepsOpen.Store(true)
+	}
 	seen, err := j.aggregate(ctx, r, &j.forks)
 	return j.done(r.View, seen, err)
 }
@@ -86,6 +89,7 @@ func (j *Job[A]) readApart(ctx context.Context, r reading, own *forks[A]) error 
 		return err
 	}
 	p := j.Partials.Finish(r.View, all, seen)
+	j.markCached(r.Source)
 	own.release(ctx)
 	return j.done(r.View, seen, j.addPartial(ctx, r.View, p))
 }
@@ -97,6 +101,7 @@ func (j *Job[A]) addPartial(ctx context.Context, v view.View, p *Partial[A]) err
 // addCached adds a partial aggregate from the cache.
 func (j *Job[A]) addCached(ctx context.Context, v view.View, p *Partial[A]) error {
 	j.forecast.Skip(v.Source)
+	j.markCached(v.Source) // a query over a shorter range may have cached it
 	err := j.Set.Step(ctx, plan.Cached.StepName(), v.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
 		step.Spans = p.Spans
 		return j.addPartial(ctx, v, p)

@@ -127,6 +127,9 @@ func (q *query) count(ctx context.Context, sources []int32) error {
 	if !q.estimates {
 		j.First = q.addRemoved
 	}
+	if q.plan.Store {
+		j.PartialKey = func(inputs cache.Digest) cache.Key { return q.key(&q.fine, inputs) }
+	}
 	if q.req.Subject == rollups.Edges && len(sources) > 0 {
 		// Duplicates make split traces, so the corrections take them away.
 		j.Unit, j.AfterPass = view.Fragments, q.correct

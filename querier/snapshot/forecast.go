@@ -32,21 +32,25 @@ type Forecast struct {
 	mu sync.Mutex
 	// left counts the spans that are still to be evaluated, and begun those of the blocks whose scan has begun.
 	left, begun float64
-	estimated   int64 // bytes that the blocks of begun need
-	// The pace is measured from the end of the first batch, because a store may be slow to begin.
-	first time.Time
-	timed float64 // spans since first
+	leftOf      map[int32]float64 // left by source
+	estimated   int64             // bytes that the blocks of begun need
+	// The pace is measured between the ends of batches. It leaves out the wait for the first, because a store may be slow
+	// to begin, each wait in which a source has failed, and the longest of the others, which may be one slow source.
+	last          time.Time // zero if the next wait is left out
+	took, longest time.Duration
+	timed         float64 // spans that were evaluated in took
+	hasGaps       bool    // a source has failed
 }
 
 // NewForecast begins the forecast for some sources, newest first. It ends only a long query that scans them all. The
 // others are cheap for most blocks, or answer with what they have read in time.
 func (s *Snapshot) NewForecast(ctx context.Context, sources []int32, scans bool) *Forecast {
-	f := &Forecast{s: s, mayEnd: scans && s.IsLong}
+	f := &Forecast{s: s, mayEnd: scans && s.IsLong, leftOf: map[int32]float64{}, hasGaps: len(s.Completeness.Failed) > 0}
 	f.deadline, _ = ctx.Deadline()
 	for _, i := range sources {
-		if s.InManifest(i) {
+		if s.InManifest(i) && !s.Sources[i].Failed {
 			f.blocks = append(f.blocks, s.Sources[i].Bounds)
-			f.left += f.spansOf(i)
+			f.setLeft(i, f.spansOf(i))
 		}
 	}
 	s.forecast = f
@@ -61,11 +65,27 @@ func (f *Forecast) spansOf(source int32) float64 {
 	return float64(f.s.Sources[source].Bounds.Spans)
 }
 
-// Skip records that a source needs no scan.
+// MayEnd reports whether the forecast may refuse the query.
+func (f *Forecast) MayEnd() bool { return f.mayEnd }
+
+func (f *Forecast) setLeft(source int32, spans float64) {
+	f.left += spans - f.leftOf[source]
+	f.leftOf[source] = spans
+}
+
+// Skip records that a source needs no scan. Begin corrects a wrong guess.
 func (f *Forecast) Skip(source int32) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.left -= f.spansOf(source)
+	f.setLeft(source, 0)
+}
+
+// fail records that a source has failed, for which the query may have waited long.
+func (f *Forecast) fail(source int32) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.setLeft(source, 0)
+	f.last, f.hasGaps = time.Time{}, true
 }
 
 // Count records that a source has been read without a scan.
@@ -82,7 +102,9 @@ func (f *Forecast) Begin(source int32, batches []storage.Batch, bytes func(stora
 	defer f.mu.Unlock()
 	f.begun, f.estimated = f.begun+f.spansOf(source), f.estimated+sum
 	if len(batches) == 0 {
-		f.left -= f.spansOf(source)
+		f.setLeft(source, 0)
+	} else {
+		f.setLeft(source, f.spansOf(source))
 	}
 }
 
@@ -92,27 +114,28 @@ func (f *Forecast) Advance(source int32, share float64) error {
 	if !f.s.InManifest(source) {
 		return nil
 	}
-	lacksBytes, lacksTime := f.advance(share * f.spansOf(source))
+	lacksBytes, lacksTime := f.advance(source, share*f.spansOf(source))
 	switch {
 	case lacksBytes:
 		return f.s.overReadLimit(f.s.BytesRead())
 	case lacksTime:
 		const key = "frontend.query_timeout"
-		f.s.Report.OverLimit(f.s.Tenant, reasons.QueryMetricsRange, key)
+		f.s.reportOnce(reasons.QueryMetricsRange, key)
 		return f.s.refusal("start", fmt.Sprintf("the time range has more spans than this query can read in time (%s)", key), f.fits())
 	}
 	return nil
 }
 
-func (f *Forecast) advance(spans float64) (lacksBytes, lacksTime bool) {
+func (f *Forecast) advance(source int32, spans float64) (lacksBytes, lacksTime bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.left -= spans
-	if f.first.IsZero() {
-		f.first = time.Now()
-	} else {
-		f.timed += spans
+	f.setLeft(source, max(0, f.leftOf[source]-spans))
+	now := time.Now()
+	if !f.last.IsZero() {
+		wait := now.Sub(f.last)
+		f.took, f.longest, f.timed = f.took+wait, max(f.longest, wait), f.timed+spans
 	}
+	f.last = now
 	if !f.mayEnd {
 		return false, false
 	}
@@ -120,8 +143,13 @@ func (f *Forecast) advance(spans float64) (lacksBytes, lacksTime bool) {
 	limit, _ := f.s.readLimit()
 	most, spent := float64(limit), float64(min(f.s.BytesRead(), f.estimated))
 	lacksBytes = spent >= most/probeShare && spent/f.begun*f.left > most*bytesTolerance
-	if took := time.Since(f.first); !f.deadline.IsZero() && f.timed > 0 && took >= f.deadline.Sub(f.s.began)/probeShare {
-		lacksTime = float64(took)/f.timed*f.left > float64(time.Until(f.deadline))
+	whole, took := f.deadline.Sub(f.s.began), f.took-f.longest
+	if !f.deadline.IsZero() && f.timed > 0 && took >= whole/probeShare {
+		available := f.deadline.Sub(now)
+		if f.hasGaps { // the time that they have cost is not the fault of the range
+			available = whole - took
+		}
+		lacksTime = float64(took)/f.timed*f.left > float64(available)
 	}
 	return lacksBytes, lacksTime
 }
@@ -141,7 +169,7 @@ func (f *Forecast) fits() time.Duration {
 		spans = offeredBytes * float64(limit) / float64(spent) * paidFor
 	}
 	if !f.deadline.IsZero() && f.timed > 0 {
-		spans = min(spans, offeredTime*float64(f.deadline.Sub(f.s.began))/float64(max(time.Since(f.first), 1))*f.timed)
+		spans = min(spans, offeredTime*float64(f.deadline.Sub(f.s.began))/float64(max(f.took, 1))*f.timed)
 	}
 	var unread uint64 // the last start in a block that does not fit
 	for _, b := range f.blocks {

@@ -51,9 +51,16 @@ func (s *Snapshot) CheckReadLimit(exempt, more int64) error {
 	return s.overReadLimit(read)
 }
 
+// reportOnce counts and logs a limit on the cost of the query, which all of its running jobs meet.
+func (s *Snapshot) reportOnce(reason, key string) {
+	if !s.overLimit.Swap(true) {
+		s.Report.OverLimit(s.Tenant, reason, key)
+	}
+}
+
 func (s *Snapshot) overReadLimit(read int64) error {
 	most, key := s.readLimit()
-	s.Report.OverLimit(s.Tenant, reasons.QueryReadBytes, key)
+	s.reportOnce(reasons.QueryReadBytes, key)
 	soFar := fmt.Sprintf(", %s of them so far", setting.Bytes(read))
 	if s.reader != nil {
 		soFar = ""

@@ -145,6 +145,9 @@ func (s *Snapshot) fail(i int32, f storage.FailedSource) {
 	}
 	src.Failed, src.failure = true, &f
 	s.failures++
+	if s.forecast != nil {
+		s.forecast.fail(i)
+	}
 	s.Completeness.Failed = append(s.Completeness.Failed, f)
 }
 

@@ -80,7 +80,8 @@ type Request struct {
 	Kind    string    // label of the query in metrics
 	Shard   storage.Shard
 	Explain bool
-	// IsLong says that the query aggregates more than plan.UsualRange, and is refused if a Forecast finds its scan too costly.
+	// IsLong says that the query aggregates more than plan.UsualRange, and that no limit on its range is set. It is
+	// refused if a Forecast finds its scan too costly.
 	IsLong bool
 }
 
@@ -115,6 +116,7 @@ type Snapshot struct {
 	held     heldBlocks
 	steps    stepLog
 
+	overLimit   atomic.Bool               // see reportOnce
 	batchesRead atomic.Int64              // see stepContext
 	advanced    atomic.Pointer[time.Time] // see noteProgress
 
