@@ -4,13 +4,11 @@ import (
 	"context"
 	"slices"
 
-	"github.com/oklog/ulid/v2"
-
 	"github.com/clewtrace/clew/internal/engine/scan"
+	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
 )
 
 // A caller that chooses the blocks of a search (traceql.TraceFilter.Blocks) wants whole traces from all their row groups.
@@ -20,8 +18,7 @@ func hasChosenBlocks(only *traceql.TraceFilter) bool { return only != nil && len
 // readsOf returns the function that tells which fields to request of a source's batches. Of a chosen block, those include
 // what the answer shows, if the local disk keeps it until then.
 func (f *columnFinder) readsOf(source int32) func(context.Context, storage.Batch) []storage.Field {
-	part, isBlock := f.set.Sources[source].Handle.(*block.Part)
-	if !isBlock || !hasChosenBlocks(f.only) || f.set.OneIn(source) == 0 || part.Block().AlwaysRemote() {
+	if !hasChosenBlocks(f.only) || f.set.OneIn(source) == 0 || !f.set.StaysOnDisk(source) {
 		return f.program.Reads
 	}
 	return func(ctx context.Context, b storage.Batch) []storage.Field {
@@ -38,7 +35,7 @@ func (f *columnFinder) withoutValueFilters(ctx context.Context) context.Context 
 	if !hasChosenBlocks(f.only) {
 		return ctx
 	}
-	return block.WithoutValueFilters(ctx, func(ulid.ULID) bool { return true })
+	return snapshot.WithoutValueFilters(ctx)
 }
 
 // fewSplit is the share of its candidates up to which a search of chosen blocks leaves out the split traces. The sample

@@ -69,6 +69,12 @@ func (p *Prefetch) request(ctx context.Context, n int, wait bool) {
 	}
 }
 
+// StaysOnDisk reports whether a source is a block of which the local disk has or keeps what is read.
+func (s *Snapshot) StaysOnDisk(i int32) bool {
+	part, isBlock := s.Sources[i].Handle.(*block.Part)
+	return isBlock && !part.Block().AlwaysRemote()
+}
+
 // mayBeRemote reports whether a batch is a storage.Prefetcher that may have something to fetch. Choosing the fields of
 // a batch can take as long as evaluating it.
 func mayBeRemote(b storage.Batch) bool {

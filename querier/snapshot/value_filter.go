@@ -136,3 +136,8 @@ func (f *ValueFilter) Skipped() []int32 {
 	}
 	return f.skipped
 }
+
+// WithoutValueFilters returns a context under which no block's value filter is read.
+func WithoutValueFilters(ctx context.Context) context.Context {
+	return block.WithoutValueFilters(ctx, func(ulid.ULID) bool { return true })
+}
