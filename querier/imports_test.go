@@ -22,6 +22,8 @@ var redactionExceptions = map[string]string{
 	"internal/cluster/querygrpc/server.go":        "passes the user along: reads the namespaces from gRPC metadata",
 	"internal/engine/pushdown/serve.go":           "passes the user along: opens the redacted batches that a remote view asks for",
 	"frontend/weighted.go":                        "changes no number: asks without weights if no span is sampled, so that rollups can answer",
+	"frontend/analysis/servicemap/version_age.go": "changes no number: requests no samples ahead, for which spans would be scanned",
+	"frontend/analysis/genai/scan.go":             "changes no number: skips a shortcut for which spans would be scanned",
 	"frontend/clewapi/queries.go":                 "refuses a feature: the team's saved queries",
 	"frontend/errors.go":                          "refuses a feature: the text of internal errors, which do not all come from a querier",
 	"internal/engine/promeval/query.go":           "refuses a feature: the series of rules, which are computed from all namespaces",
