@@ -140,26 +140,26 @@ func tenantOfOneBlock(t *testing.T) *largeTenant {
 func TestSummarizedBlocksStayWhole(t *testing.T) {
 	l := tenantOfOneBlock(t)
 	(&fleet{t: t, blocks: l.blocks}).summarize()
-	if rows := l.ledWork(8, 100, aggregatingQueries(t)["errors"]).rows; slices.Min(rows) == 0 {
+	start, end := uint64(minutesBegin.UnixNano()), uint64(minutesBegin.Add(time.Hour).UnixNano())
+	var answers []string
+	count := func(ctx context.Context, q anyQuerier) error {
+		a, err := q.CountErrors(ctx, tenant.Single, &errorcount.Request{Where: allErrors, Start: start, End: end, Step: time.Minute, Groups: 100, Messages: 10, Listed: 100})
+		if err == nil && len(a.Groups) > 0 {
+			answers = append(answers, printedErrors(t, a))
+		}
+		return err
+	}
+	if rows := l.ledWork(8, 100, count).rows; slices.Min(rows) == 0 {
 		t.Errorf("eight queriers scanned %v rows of a small block", rows)
 	}
 	defer func(before uint64) { corrections.LargeRows = before }(corrections.LargeRows)
 	corrections.LargeRows = 2000
-	start, end := uint64(minutesBegin.UnixNano()), uint64(minutesBegin.Add(time.Hour).UnixNano())
-	var answers []string
 	for _, queriers := range []int{1, 8} {
-		work := l.ledWork(queriers, 100, func(ctx context.Context, q anyQuerier) error {
-			a, err := q.CountErrors(ctx, tenant.Single, &errorcount.Request{Where: allErrors, Start: start, End: end, Step: time.Minute, Groups: 100, Messages: 10, Listed: 100})
-			if err == nil && len(a.Groups) > 0 {
-				answers = append(answers, printedErrors(t, a))
-			}
-			return err
-		})
-		if totalOf(work.rows) != 0 || work.listings != 1 {
+		if work := l.ledWork(queriers, 100, count); totalOf(work.rows) != 0 || work.listings != 1 {
 			t.Errorf("%d queriers: %+v, want no scanned rows and one listing", queriers, work)
 		}
 	}
-	if len(answers) != 2 || answers[0] != answers[1] {
+	if len(answers) != 3 || len(slices.Compact(answers)) != 1 {
 		t.Errorf("one querier and eight must find the same errors: %q", answers)
 	}
 }
