@@ -30,7 +30,7 @@ func (p *process) openBlocks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.blocks = blocklist.New(p.stores.Store, p.manifests, blocklist.Options{Cache: p.cache, Logger: p.component("blocks"), Registerer: p.reg})
+	p.blocks = blocklist.New(p.stores.Store, p.manifests, blocklist.Options{Cache: p.cache, Writes: p.writes.Writes, Logger: p.component("blocks"), Registerer: p.reg})
 	p.background(func(ctx context.Context) error { p.blocks.Load(ctx); return nil })
 	if diskCache := p.stores.DiskCache; diskCache != nil {
 		p.background(func(ctx context.Context) error { p.blocks.ForgetRemoved(ctx, diskCache); return nil })
