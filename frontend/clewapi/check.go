@@ -91,7 +91,7 @@ func (a *api) checkNewest(ctx context.Context, t tenant.ID, whole releasecheck.R
 			return nil, nil, err
 		}
 		if lacksSide(found) && most > 0 && whole.End.Sub(whole.Earliest) > most {
-			found.Reasons = append(found.Reasons, releasecheck.Reason{Verdict: releasecheck.Unknown, Of: "data",
+			found.Reasons = slices.Insert(found.Reasons, 0, releasecheck.Reason{Verdict: releasecheck.Unknown, Of: "data",
 				Text: "The check could read only the calls since " + req.Earliest.UTC().Format(time.RFC3339) + ". To check an earlier rollout, set end."})
 		}
 		return found, &found.Completeness, nil

@@ -61,7 +61,7 @@ func (s *Snapshot) reportOnce(reason, key string) {
 func (s *Snapshot) overReadLimit(read int64) error {
 	most, key := s.readLimit()
 	s.reportOnce(reasons.QueryReadBytes, key)
-	soFar := fmt.Sprintf(", %s of them so far", setting.Bytes(read))
+	soFar := fmt.Sprintf(", %s of them so far", setting.Bytes(read>>10<<10))
 	if s.reader != nil {
 		soFar = ""
 	}
