@@ -1,1 +1,0 @@
-import{vo as e}from"./index-D6UGXLYI.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};
