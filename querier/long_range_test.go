@@ -185,7 +185,7 @@ func TestTimeBoundsALongRange(t *testing.T) {
 		for hung := 1; hung <= 2; hung++ {
 			f.blocks.objects(list[2*hung].ID).hang.Store(true)
 			a, counted, _, err = f.count(within(t.Context(), 200*perDay), t, cfg, allDays)
-			if err != nil || len(a.Completeness.Failed) != hung || counted != (len(list)-hung)*perBlock {
+			if err != nil || len(a.Failed) != hung || counted != (len(list)-hung)*perBlock {
 				t.Fatalf("%d blocks hang: %d spans, %v", hung, counted, err)
 			}
 		}
