@@ -33,20 +33,8 @@ func TestRealDataSummaries(t *testing.T) {
 		})
 	}
 	l.Push("a", true)
-	scanning, ingested := l.Querier, blocktest.CPUSeconds(t)
-	l.Summarize("a")
-	t.Logf("CPU: %.2f s to build the blocks, %.2f s for their summaries", ingested-began, blocktest.CPUSeconds(t)-ingested)
-	names, err := corrections.List(t.Context(), l.Blocks.Store(), "a")
-	for n := range names {
-		stored, _ := corrections.Read(t.Context(), l.Blocks.Store(), "a", n)
-		t.Logf("%s: %d bytes", n.Kind, len(stored))
-	}
+	scanning, built := l.Querier, blocktest.CPUSeconds(t)-began
 	from, to := l.Received.Add(-time.Hour), l.Received.Add(time.Hour)
-	edges, failed := l.Querier.Rollups(t.Context(), "a", &rollups.Request{Subject: rollups.Edges, From: rollups.Of(from), To: rollups.Of(to), Step: 120, By: rollups.ByServer})
-	if err != nil || failed != nil {
-		t.Fatal(err, failed)
-	}
-
 	errorsOf := func(q *querier.Querier) (answer string, bytesRead int64) {
 		a, err := errorgroups.Find(t.Context(), q, "a", errorgroups.Request{Start: from, End: to, Stacks: true})
 		if err != nil || len(a.Groups) == 0 {
@@ -56,8 +44,22 @@ func TestRealDataSummaries(t *testing.T) {
 		text, _ := json.Marshal(a)
 		return string(text), a.Completeness.Bytes
 	}
+	want, scanned := errorsOf(scanning) // it would use their summaries once those are stored
+
+	began = blocktest.CPUSeconds(t)
+	l.Summarize("a")
+	t.Logf("CPU: %.2f s to build the blocks, %.2f s for their summaries", built, blocktest.CPUSeconds(t)-began)
+	names, err := corrections.List(t.Context(), l.Blocks.Store(), "a")
+	for n := range names {
+		stored, _ := corrections.Read(t.Context(), l.Blocks.Store(), "a", n)
+		t.Logf("%s: %d bytes", n.Kind, len(stored))
+	}
+	edges, failed := l.Querier.Rollups(t.Context(), "a", &rollups.Request{Subject: rollups.Edges, From: rollups.Of(from), To: rollups.Of(to), Step: 120, By: rollups.ByServer})
+	if err != nil || failed != nil {
+		t.Fatal(err, failed)
+	}
+
 	got, read := errorsOf(l.Querier)
-	want, scanned := errorsOf(scanning)
 	if got != want || read >= scanned {
 		t.Errorf("after reading %d bytes instead of %d, got\n%s\nwant\n%s", read, scanned, got, want)
 	}

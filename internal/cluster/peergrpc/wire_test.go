@@ -55,7 +55,7 @@ func TestAllTravels(t *testing.T) {
 		reflect.TypeFor[portion.Stream]():  3, reflect.TypeFor[portion.Identity](): 2, reflect.TypeFor[portion.Set](): 2,
 		reflect.TypeFor[portion.Receipt](): 2, reflect.TypeFor[portion.Refusal](): 3, reflect.TypeFor[peer.Held](): 4,
 		reflect.TypeFor[peer.RecentRequest](): 4, reflect.TypeFor[peer.Recent](): 4, reflect.TypeFor[storage.Recent](): 4,
-		reflect.TypeFor[storage.FailedSource](): 4, // the querier sets Kind and Block
+		reflect.TypeFor[storage.FailedSource](): 5, // the querier sets Kind, Block and Offer
 	} {
 		if typ.NumField() != fields {
 			t.Errorf("%s has %d fields, and %d travel", typ, typ.NumField(), fields)
