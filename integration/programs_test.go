@@ -87,6 +87,22 @@ func TestRealPrograms(t *testing.T) {
 	}
 }
 
+// Dramatiq marks every run as successful. With the roles that its notice advises, the failures are those of the driver.
+// Only the actor for mails has a span of its own in the recording.
+func TestRolesShowTheFailuresThatALibraryHides(t *testing.T) {
+	t.Parallel()
+	const roles = "['worker | deliver => request', 'worker | dramatiq.worker.WorkerThread => repeat']"
+	p := harness.Start(t, t.TempDir(), "--set", "multitenancy=true", "--set", "limits.metrics.roles="+roles)
+	end := time.Now().Truncate(time.Minute)
+	sendRecording(t, filepath.Join(programsFolder, "dramatiq", "spans.jsonl.xz"), "http://"+p.OTLPHTTP+"/v1/traces", end)
+	got := askProgram[struct {
+		Services []struct{ Now struct{ Calls, Errors int } }
+	}](programPages{t, p, "dramatiq", end}, "services", "service", "worker").Services
+	if len(got) != 1 || got[0].Now.Calls != 52 || got[0].Now.Errors != 7 {
+		t.Errorf("the worker has %+v, want the 52 runs of mails, and their 7 failures", got)
+	}
+}
+
 func checkProgram(t *testing.T, p *harness.Process, truthFile string, end time.Time) {
 	program := filepath.Base(filepath.Dir(truthFile))
 	var truth struct {

@@ -43,6 +43,7 @@ var wordsOf = map[Kind]words{
 		many: "requests count as successful, although their spans show a failure",
 		harm: "If these requests have failed, the error ratio is too low. An SLO keeps its budget through an outage, and no alert on errors fires.",
 		remedy: "Set the status of the request's span to error when the request fails, or apply the statements and entries that come with this notice. " +
+			"If a library marks each request as successful, put a span around each handler. In `metrics.roles`, give it the role `request`, and the library's span the role `repeat`. " +
 			"If the application handles these failures, dismiss the notice.",
 	},
 	UnnamedGraphQL: {
