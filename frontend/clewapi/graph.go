@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
@@ -76,9 +77,7 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	out.Within(team)
 	out.Limit(maxGraphEdges)
-	if err := a.findEnded(r.Context(), t, out.Map, in.Now, &out.answer); err != nil {
-		return nil, err
-	}
+	a.confirm(r.Context(), t, in.Now, "", out.Suspects(), &out.answer)
 	operations, err := a.readStages(r.Context(), t, in, rollups.Request{Services: out.WithClientStages(in)}, &out.answer)
 	if err != nil {
 		return nil, err
@@ -198,21 +197,18 @@ func (a *api) graphRequests(t tenant.ID) (services, edges rollups.Request) {
 	return services, edges
 }
 
-// lacksEnded is what an answer lacks if a limit refuses the points of servicemap.Courses.
-const lacksEnded = "trouble that has ended is shown as going on"
-
-// findEnded marks the trouble of a map that is over. It needs readGraph, and reads nothing for a healthy map.
-func (a *api) findEnded(ctx context.Context, t tenant.ID, m *servicemap.Map, w servicemap.Window, out *answer) error {
-	c := servicemap.NewCourses(w).FollowMap(m)
-	services, edges := a.graphRequests(t)
-	err := readPoints(ctx, out.reader, t, c.Requests(traffic.Request(services), c.Services), seriesOfService*len(c.Services), out, c.AddServices)
-	if err == nil {
-		err = readPoints(ctx, out.reader, t, c.Requests(traffic.Request(edges), c.Callees), seriesOfService*len(c.Callees), out, c.AddEdges)
+// confirm makes the trouble of a map or a list agree with the incidents of its window. service may be empty. Without the
+// incidents, the trouble stays as the figures show it.
+func (a *api) confirm(ctx context.Context, t tenant.ID, w servicemap.Window, service string, suspects []servicemap.Suspect, out *answer) {
+	r := findings.Request{Start: w.From.Time(), End: w.To.Time(), Now: w.Now, Service: service, Rules: a.fe.Traffic(t)}
+	if r.End.After(r.Now) && r.Start.Before(r.Now) {
+		r.End = r.Now
 	}
-	if err == nil {
-		c.Finish()
+	ctx, cancel := findings.WithShareOfTime(ctx, 0.5)
+	defer cancel()
+	if err := a.record.keeper().Confirm(ctx, a.q, t, r, suspects); err != nil {
+		out.addTruncation("trouble that has ended is shown as going on: " + findings.Reason(ctx, err))
 	}
-	return out.unlessRefused(err, lacksEnded)
 }
 
 func isProbe(s rollups.Series) bool { return s.Role == derived.RoleProbe }

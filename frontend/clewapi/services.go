@@ -1,7 +1,6 @@
 package clewapi
 
 import (
-	"context"
 	"net/http"
 	"slices"
 
@@ -20,9 +19,6 @@ const (
 
 // largeFleet is the number of series for which the first slice of the list of services is sized.
 const largeFleet = 4000
-
-// seriesOfService is a guess at the number of series that one service has.
-const seriesOfService = 8
 
 // estimate is embedded in responses whose numbers are weighted.
 type estimate struct {
@@ -130,9 +126,7 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 	if one {
 		out.Operations, out.Omitted = o.Operations(profile, maxOperations)
 	}
-	if err := out.findEnded(r.Context(), t, units, req, profile); err != nil {
-		return nil, err
-	}
+	a.confirm(r.Context(), t, units, v.Get("service"), servicemap.SuspectRows(out.Services, out.Operations), &out.answer)
 	rows := out.Services
 	if one {
 		out.Spans = profile.Spans()
@@ -156,20 +150,4 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	out.EstimatedFrom = servicemap.EstimatedFrom(rows, func(r *servicemap.Row) *servicemap.Figures { return &r.Now })
 	return out, nil
-}
-
-// findEnded marks the trouble of the rows that is over. req has read them, and profile is that of the only service, or nil.
-func (out *servicesAnswer) findEnded(ctx context.Context, t tenant.ID, w servicemap.Window, req *rollups.Request, profile *traffic.Profile) error {
-	c := servicemap.NewCourses(w)
-	names, add := c.FollowRows(out.Services, out.Operations)
-	err := readPoints(ctx, out.reader, t, c.Requests(req, names), seriesOfService*len(names), &out.answer, func(got []rollups.Series) {
-		if profile != nil {
-			got = ofOneService(profile.Service, got)
-		}
-		add(got)
-	})
-	if err == nil {
-		c.Finish()
-	}
-	return out.unlessRefused(err, lacksEnded)
 }

@@ -69,9 +69,7 @@ func (a *api) statements(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	m := servicemap.New(in)
-	if err := a.findEnded(ctx, t, m, in.Now, &out.answer); err != nil {
-		return nil, err
-	}
+	a.confirm(ctx, t, in.Now, "", m.Suspects(), &out.answer)
 	all, at := chooseDependency(m, v.Get("name"), kind)
 	if at < 0 {
 		listed := min(len(all), maxDependencies)

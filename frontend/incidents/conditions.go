@@ -190,19 +190,6 @@ func (r *record) holds(c conditions.Condition) bool {
 	return names && isIn(r.Finding, c.Environment) && c.Since <= newest && r.Since <= c.Last.Time().UnixMilli()
 }
 
-// absorbs gives a provisional finding that continues no incident to one that has a part of its harm, and reports whether
-// there is one. An incident can have the conditions of several services, and each gets a finding while none is explained.
-func (s *state) absorbs(f *findings.Finding, o *observation) bool {
-	if !f.Provisional {
-		return false
-	}
-	r := s.find(func(r *record) bool { return r.sharesCondition(f) && r.continuesAs(f, o.at.UnixMilli()) })
-	if r != nil {
-		r.takeHarmOf(f, o)
-	}
-	return r != nil
-}
-
 // servicesOf returns the services that a finding names, and those of its entries.
 func servicesOf(f *findings.Finding) []string {
 	names := f.Services()
@@ -215,17 +202,12 @@ func servicesOf(f *findings.Finding) []string {
 }
 
 func (r *record) bytesOfConditions() int {
-	data, _ := json.Marshal(r.Conditions) // that of the state reports errors
+	data, _ := json.Marshal([]any{r.Conditions, r.Minor}) // that of the state reports errors
 	return len(data)
 }
 
 func (r *record) sharesCondition(f *findings.Finding) bool {
 	return slices.ContainsFunc(f.Conditions, r.holds)
-}
-
-// awaitsExplanation reports whether a finding explains the harm for which an incident has no cause yet.
-func (r *record) awaitsExplanation(f *findings.Finding) bool {
-	return r.Provisional && !f.Provisional && r.isOpen() && r.sharesCondition(f)
 }
 
 // toldSeverity returns that of the alert of an incident, if it fires or somebody has dismissed it, and else nothing.
@@ -271,6 +253,6 @@ func (r *record) isCompanionOf(o *record) bool {
 
 // mayBeHarmOf reports whether an incident may only be another explanation for the page of another.
 func (r *record) mayBeHarmOf(o *record) bool {
-	areTwoFaults := r.Finding.Companions != nil && o.Finding.Companions != nil
-	return !areTwoFaults && r.Finding.Since <= o.Notified
+	areApart := r.Finding.Companions != nil && o.Finding.Companions != nil
+	return !areApart && r.Finding.Since <= o.Notified
 }

@@ -542,7 +542,7 @@ func TestIncidentHasTheNamespacesOfAllItsEntries(t *testing.T) {
 			r.replace(own, o)
 		},
 	} {
-		r := new(state).add(own, o)
+		r := new(state).begin(own, o)
 		steps(r)
 		if !r.restrict(redact.Parse("mine")) || r.Reduced != Restricted {
 			t.Errorf("%s: the namespaces are %v", name, r.Namespaces)

@@ -70,7 +70,7 @@ func (k *Keeper) lookUp(ctx context.Context, d *detector, s *state, id string, r
 			return nil, 0, err
 		}
 		found := &state{}
-		found.merge(o, nil)
+		found.advance(k.observation(o, nil))
 		found.rename(id)
 		switch incident := found.find((&Query{ID: id}).selects); {
 		case incident == nil:
@@ -103,7 +103,7 @@ func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record, wi
 		return err
 	}
 	for _, f := range o.Findings {
-		s.follow(map[*record]*findings.Finding{r: f}, &observation{at: o.at})
+		s.grow(r, map[*record]*findings.Finding{r: f}, &observation{at: o.at})
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (w *worker) countEnded(ctx context.Context, s *state) error {
 	r := s.find(func(r *record) bool {
 		final := r.Until + overlap.Milliseconds()
 		isDue := !r.isOpen() && r.Opened < final && final < s.Examined.Until && elapsed(final, s.Examined.Until) < countWithin
-		hasPage := r.PartOf == "" && r.Reduced == "" && !r.Retracted
+		hasPage := r.PartOf == "" && r.Reduced == "" && r.isListed()
 		return isDue && hasPage && s.isCostlyToCount(r) && r.Counts == nil && !r.CountFailed
 	})
 	if r == nil {
@@ -155,7 +155,7 @@ func (k *Keeper) measure(ctx context.Context, d *detector, s *state, r *record) 
 	if err != nil {
 		return nil, err
 	}
-	current, _ := s.match(o.Findings, now.UnixMilli())
+	current, _ := s.assign(&observation{at: now, found: o.Findings})
 	f, counted := current[r], &observed{at: now}
 	counted.Completeness = o.Completeness
 	counted.Lacks = o.Lacks

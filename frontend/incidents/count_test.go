@@ -215,12 +215,12 @@ func TestHiddenSendersCostAUserOnlyTheirOwnFacts(t *testing.T) {
 	f := &findings.Finding{Service: "mailer", Kind: findings.Lag, Summary: "It lags.", Affected: senders}
 	o := &observation{namespaces: map[string][]string{"mailer": {"mail"}, "web": {"front"}}}
 	for own, seesSenders := range map[string]bool{"mail": false, "mail,front": true} {
-		r := (&state{}).add(f, o)
+		r := (&state{}).begin(f, o)
 		if !r.restrict(redact.Parse(own)) || r.Finding.Summary == "" || (r.Finding.Affected != nil) != seesSenders {
 			t.Errorf("the user of %s sees %+v", own, r.Finding)
 		}
 	}
-	r := (&state{}).add(f, o)
+	r := (&state{}).begin(f, o)
 	r.reduce(Deleted)
 	if stored, _ := json.Marshal(r); bytes.Contains(stored, []byte("web")) || bytes.Contains(stored, []byte("front")) {
 		t.Errorf("a deletion leaves %s", stored)

@@ -155,7 +155,7 @@ func (s *state) request(gaps []findings.Period, end time.Time) findings.Request 
 	// The newest gap overlaps the round before, so the detection would take an incident at its start for unknown.
 	lately := findings.Period{Start: end.Add(-overlap - time.Minute), End: end}
 	for _, known := range s.Incidents {
-		if (known.overlaps(lately) || known.hasOpenCondition()) && !known.Retracted {
+		if (known.overlaps(lately) || known.hasOpenCondition()) && known.isListed() {
 			f := known.Finding.From(known.earliestSince()).Copy()
 			f.Conditions = known.Conditions
 			r.Ongoing = append(r.Ongoing, f)

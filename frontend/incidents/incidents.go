@@ -192,8 +192,9 @@ type Keeper struct {
 	// find is findWithinRange, and judge findings.Judge, except in tests.
 	find  finder
 	judge judge
-	// shared has the recent results of detections on demand, by newestKey and incidentKey.
-	shared sync.Map
+	// shared has the recent results of detections on demand, by newestKey and incidentKey. running has a channel by
+	// newestKey for those that have not ended.
+	shared, running sync.Map
 	// traces keeps what the rounds have sampled, because the next round of an incident samples much the same.
 	traces *cache.Cache
 	// Tenants with notifications have their own turns, so that they never wait for the others.

@@ -22,6 +22,22 @@ func worstFirst(a, b *findings.Finding) int {
 	return cmp.Or(cmp.Compare(rankOf(b.Severity), rankOf(a.Severity)), findings.ByHarm(a, b))
 }
 
+// beginWithinLimit opens an incident, or continues the one that has lost its place. It returns nil if there is no room.
+func (s *state) beginWithinLimit(f *findings.Finding, o *observation) *record {
+	displaced := s.find(func(r *record) bool { return r.wasDisplacedAs(f) })
+	switch {
+	case !s.makeRoom(f, displaced):
+		return nil
+	case displaced == nil:
+		return s.begin(f, o)
+	}
+	displaced.retireAlert()
+	displaced.Until = 0
+	displaced.Quiet = 0
+	displaced.replace(f.From(displaced.Finding.Since), o)
+	return displaced
+}
+
 // makeRoom reports whether a finding can have an open incident. At the limit it ends a lesser one. displaced is the
 // incident of the finding if it has lost its place before, or else nil.
 func (s *state) makeRoom(f *findings.Finding, displaced *record) bool {
@@ -71,13 +87,6 @@ func (r *record) isDisplaced() bool { return !r.isOpen() && r.Outcome == Displac
 func (r *record) wasDisplacedAs(f *findings.Finding) bool {
 	return r.isDisplaced() && f.Until == 0 && f.Since < r.Until && r.Key == f.Incident && r.Finding.Environment == f.Environment &&
 		!affectOtherCalls(r.Finding, f)
-}
-
-// reopen continues a displaced incident.
-func (r *record) reopen() {
-	r.retireAlert()
-	r.Until = 0
-	r.Quiet = 0
 }
 
 // removable returns the incidents that may be removed to save bytes, in that order: the least severe first, and of

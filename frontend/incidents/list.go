@@ -191,7 +191,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 		if err != nil {
 			return nil, kept, nil, err
 		}
-		s.merge(a, late)
+		s.advance(k.observation(a, late))
 		lacks.Add(a.Lacks...)
 		if !a.Completeness.Complete() {
 			lacks.Add(LacksOfSources(a.Completeness)...)
@@ -215,7 +215,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 		}
 	}
 	return slices.DeleteFunc(s.Incidents, func(r *record) bool {
-		return r.PartOf != "" || r.Retracted && q.ID == "" || !q.selects(r) || !r.concerns(ctx, q.Service)
+		return r.PartOf != "" || !r.isListed() && q.ID == "" || !q.selects(r) || !r.concerns(ctx, q.Service)
 	}), kept, lacks, nil
 }
 

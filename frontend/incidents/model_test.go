@@ -195,7 +195,7 @@ func (m *model) beginAsEarlierRelease() {
 	now := time.Now().UnixMilli()
 	for _, service := range modelServices {
 		f := outage(service)
-		r := s.add(&f, &observation{at: time.Now()})
+		r := s.begin(&f, &observation{at: time.Now()})
 		r.AlertSince = 0
 		r.Labels = r.labels()
 		r.Notified = now

@@ -17,25 +17,6 @@ import (
 // The incident of a node or a zone belongs to all its services. Some of them may have had incidents of their own before
 // there was enough evidence against the place.
 
-// mergeIntoPlaces ends the incidents that are no longer found because that of a place has taken them in. Those that
-// nobody was told of are removed. current has the latest findings.
-func (s *state) mergeIntoPlaces(current map[*record]*findings.Finding) {
-	removed := map[string]bool{}
-	for _, r := range s.Incidents {
-		if !r.isOpen() || current[r] != nil {
-			continue
-		}
-		place := s.placeWith(r)
-		if current[place] == nil {
-			continue
-		}
-		r.MergedInto = place.ID
-		removed[r.ID] = r.Notified == 0 && !r.Dismissed
-		r.resolve(Merged)
-	}
-	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return removed[r.ID] || removed[r.PartOf] })
-}
-
 // hostOf returns the incident of a place that has taken another in, or nil.
 func (s *state) hostOf(r *record) *record {
 	if r.isOpen() || r.MergedInto == "" || r.Outcome != Merged {

@@ -60,7 +60,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 		if err != nil {
 			return nil, err
 		}
-		measured = s.merge(a, late)
+		measured = s.advance(k.observation(a, late))
 		out.Completeness, out.Lacks = a.Completeness, slices.Clone(a.Lacks)
 		out.Unchecked = a.Unchecked
 	}
@@ -71,13 +71,14 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 	environment, selected := frontend.EnvironmentOf(ctx)
 	mutes := k.mutesOf(ctx, id)
 	for _, stored := range s.Incidents {
-		if !stored.overlaps(asked) || stored.Retracted || stored.isDisplaced() || stored.Reduced == Deleted || !stored.concerns(ctx, r.Service) {
+		if !stored.overlaps(asked) || !stored.isShown() || !stored.concerns(ctx, r.Service) || s.hasLaterSpellIn(stored, asked) {
 			continue
 		}
 		f := stored.Finding
 		if outlasting[stored] != nil && (!measured[stored] || f.Until != 0) { // too few calls had shown it by then, or they have expired
 			f = outlasting[stored]
 		}
+		f = s.afterSpells(stored, f)
 		f.Describe(r.End)
 		if stored.isOpen() || f.Until == 0 { // a past range shows it as ongoing
 			f.Mutes = stored.mutesAmong(mutes())
@@ -106,6 +107,9 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 	return out, nil
 }
 
+// isShown reports whether the pages of a time range show an incident.
+func (r *record) isShown() bool { return r.isListed() && !r.isDisplaced() && r.Reduced != Deleted }
+
 // isCrowded reports whether so many incidents were present at once that a round may have left out others.
 func (s *state) isCrowded() bool {
 	for _, r := range s.Incidents {
@@ -130,7 +134,7 @@ func (k *Keeper) usable(ctx context.Context, d *detector, p findings.Period) (s 
 		return &state{}, nil, nil
 	}
 	restricted := redact.FromContext(ctx) != nil
-	s, lacks, err := k.read(ctx, d.id, func(r *record) bool { return r.isOpen() || !restricted && r.overlaps(p) })
+	s, lacks, err := k.read(ctx, d.id, func(r *record) bool { return r.isOpen() || !restricted && (r.overlaps(p) || r.PartOf != "") })
 	if err != nil {
 		return &state{}, nil, findings.Lacks{recordUnread}
 	}
@@ -214,6 +218,7 @@ func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.
 	key := newestKey{id: d.id, applied: s.Applied, from: s.Examined.Until, minute: rollups.Of(r.End.Add(-1))}
 	key.environment, key.selected = frontend.EnvironmentOf(ctx)
 	if isNewest {
+		defer k.awaitOthers(ctx, key)()
 		if known, ok := k.shared.Load(key); ok {
 			return known.(*observed), nil
 		}
@@ -234,6 +239,24 @@ func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.
 	return o, nil
 }
 
+// awaitOthers waits for a detection of the same minutes that is running, because a page asks for them in several requests
+// at once. The caller must call done after its own.
+func (k *Keeper) awaitOthers(ctx context.Context, key newestKey) (done func()) {
+	own := make(chan struct{})
+	other, isRunning := k.running.LoadOrStore(key, own)
+	if !isRunning {
+		return func() {
+			k.running.Delete(key)
+			close(own)
+		}
+	}
+	select {
+	case <-other.(chan struct{}):
+	case <-ctx.Done():
+	}
+	return func() {}
+}
+
 // share keeps a result for other readers, unless it is incomplete.
 func (k *Keeper) share(ctx context.Context, key any, o *observed, lifetime time.Duration) {
 	if ctx.Err() == nil && o.Completeness.Complete() && len(o.Failed) == 0 {
@@ -248,26 +271,15 @@ type observed struct {
 	at time.Time
 }
 
-// merge adds findings to a reader's copy of the record, and returns the incidents that now have one of them. late
-// are the gaps in which spans have arrived since the record examined them.
-func (s *state) merge(a *observed, late []findings.Period) (measured map[*record]bool) {
-	o := &observation{at: a.at, conditions: a.Conditions, isUnjudged: true} // a reader asks for only some time and environments
-	s.updateConditions(o)
-	current, others := s.match(a.Findings, a.at.UnixMilli())
-	if a.Completeness.Complete() && len(a.Failed) == 0 && len(a.Findings) < findings.MaxFindings {
-		s.retract(late, current)
+// observation returns the input of the state machine for a reader's copy of the record. late are the gaps in which spans
+// have arrived since the record examined them. k may be nil.
+func (k *Keeper) observation(a *observed, late []findings.Period) *observation {
+	o := &observation{at: a.at, found: a.Findings, hold: DefaultConfig().ResolveAfter, onDemand: true, conditions: a.Conditions, late: late, failed: a.Failed}
+	o.isUnjudged = true // a reader asks for only some time and environments
+	o.partial = !a.Completeness.Complete()
+	o.cut = len(a.Findings) >= findings.MaxFindings
+	if k != nil {
+		o.hold = k.cfg.ResolveAfter
 	}
-	measured = s.follow(current, o)
-	for _, f := range others {
-		if s.absorbs(f, o) {
-			continue
-		}
-		r := s.add(f, o)
-		r.Until = f.Until
-		r.OnDemand = true
-		measured[r], current[r] = true, f
-	}
-	s.mergeIntoPlaces(current)
-	s.linkWorsenings(current)
-	return measured
+	return o
 }

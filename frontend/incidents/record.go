@@ -2,6 +2,7 @@ package incidents
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/conditions"
@@ -41,7 +42,7 @@ type record struct {
 	Earlier []storedAlert `json:"earlier,omitempty"`
 	// PagedWith is the ID of another incident of the same fault, whose alert has stood for both.
 	PagedWith string `json:"pagedWith,omitempty"`
-	// MergedInto is the ID of the incident of a place that has taken this one in.
+	// MergedInto is the ID of the incident that has taken this one in: that of a place, or any if this one was never told.
 	MergedInto string `json:"mergedInto,omitempty"`
 	// Rival is the Key of another place that the last round has blamed, although Finding stays.
 	Rival string `json:"rival,omitempty"`
@@ -49,7 +50,8 @@ type record struct {
 	Dismissed bool `json:"dismissed,omitempty"`
 	// Conditions are those that its findings have explained.
 	Conditions []conditions.Condition `json:"conditions,omitempty"`
-	// These four are those of Finding, whose JSON lacks them.
+	// These five are those of Finding, whose JSON lacks them. 0.6.0 drops Minor.
+	Minor       []conditions.Minor `json:"minor,omitempty"`
 	Provisional bool               `json:"provisional,omitempty"`
 	Facts       *findings.Facts    `json:"facts,omitempty"`
 	Standing    *findings.Standing `json:"standing,omitempty"`
@@ -90,9 +92,25 @@ func (r *record) overlaps(p findings.Period) bool {
 
 func (r *record) isOpen() bool { return r.Until == 0 }
 
+// isTold reports whether anybody has been told of an incident, or has dismissed it.
+func (r *record) isTold() bool { return r.Notified != 0 || r.Dismissed }
+
+// isAbsorbed reports whether an incident has become a part of another before anybody was told of it.
+func (r *record) isAbsorbed() bool { return r.MergedInto != "" && !r.isTold() }
+
+// isListed reports whether an incident is more than the answer to its ID.
+func (r *record) isListed() bool { return !r.Retracted && !r.isAbsorbed() }
+
 // soFar returns the finding of an incident as it was at an earlier time.
 func (r *record) soFar(at time.Time) *findings.Finding {
 	f := r.Finding.Copy()
 	f.Title = cmp.Or(r.OngoingTitle, f.Title)
 	return f.SoFar(at, time.UnixMilli(cmp.Or(r.end(), r.Lasted)))
 }
+
+func rankOf(s findings.Severity) int {
+	return slices.Index([]findings.Severity{findings.Minor, findings.Major, findings.Critical}, s)
+}
+
+// elapsed returns the time between two Unix milliseconds.
+func elapsed(from, to int64) time.Duration { return time.UnixMilli(to).Sub(time.UnixMilli(from)) }

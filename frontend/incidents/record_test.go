@@ -332,13 +332,14 @@ func TestSharpWorseningOpensAnIncident(t *testing.T) {
 	}
 }
 
-func TestReturnKeepsItsAlertAndBothCards(t *testing.T) {
+func TestReturnKeepsItsAlertAndItsCard(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		s.send(visits{to: 60, faults: []fault{{place: "s1", from: 30, to: 40, failing: 1, message: "timeout after 31 ms"}, {place: "s1", from: 44, to: 46, failing: 1, message: "timeout after 47 ms"}}})
 		for m := 35.0; m <= 60; m++ {
 			s.roundAt(m)
 		}
-		s.expect(s.page(), "s1 30..40; s1 44..46")
+		s.expect(s.page(), "s1 30..46")
+		s.expect(s.ask(s.Keeper, minute(20), minute(42)), "s1 30..40")
 		if past := s.history(Query{}); len(past) != 1 || past[0].Previous != "" || minuteOf(past[0].Since) != 30 || minuteOf(past[0].Until) != 46 {
 			t.Errorf("%+v", past)
 		}
@@ -517,7 +518,7 @@ func TestServiceHasItsFindingAmongMany(t *testing.T) {
 		s.roundAt(40)
 		full := &state{Examined: s.stored().Examined}
 		for i := range findings.MaxFindings {
-			full.add(new(outage(fmt.Sprint("other", i))), &observation{at: time.Now()})
+			full.begin(new(outage(fmt.Sprint("other", i))), &observation{at: time.Now()})
 		}
 		full.Examined.Lacks = []lack{{Text: "services were screened", Until: full.Examined.Until}} // as in every large fleet
 		s.store(full)

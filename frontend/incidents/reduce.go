@@ -14,6 +14,7 @@ import (
 func (r *record) reduce(why Reason) {
 	r.Counts = nil
 	r.Facts = nil
+	r.Minor = nil
 	r.AffectedIn = nil
 	f := r.Finding
 	r.Finding = &findings.Finding{

@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/retention"
 )
@@ -19,6 +21,8 @@ const (
 
 	// maxRecordBytes limits one incident, apart from its conditions and whom it affects. Error messages and attribute values can be long.
 	maxRecordBytes = 16 << 10
+	// maxValues limits the series of a stored finding.
+	maxValues = 360
 )
 
 // state is the JSON content of a tenant's object.
@@ -62,6 +66,16 @@ func (s *state) open() (n int) {
 	return n
 }
 
+// find returns the newest incident that matches, or nil.
+func (s *state) find(matches func(*record) bool) *record {
+	for _, r := range slices.Backward(s.Incidents) {
+		if matches(r) {
+			return r
+		}
+	}
+	return nil
+}
+
 // load reads a state. It is empty if there is no object, or after an error.
 func load(ctx context.Context, object *duty.State) (*state, error) {
 	data, found, err := object.Load(ctx, version)
@@ -75,6 +89,7 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 	for _, r := range s.Incidents {
 		r.Finding.IncidentID, r.Finding.Hourly = cmp.Or(r.PartOf, r.ID), r.Hourly
 		r.Finding.Facts = r.Facts
+		r.Finding.Minor = r.Minor
 		r.Finding.Provisional = r.Provisional
 		if r.Standing != nil {
 			r.Finding.Standing = *r.Standing
@@ -116,6 +131,7 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 		r.Finding.Describe(now) // so that the stored sentences agree with the facts
 		r.Finding.ShortDetails = nil
 		r.Facts = r.Finding.Facts
+		r.Minor = r.Finding.Minor
 		r.Masked = true // by Find or by load
 		n := sizeOf(r)
 		if n > maxRecordBytes && n-r.bytesOfConditions()-r.bytesOfAffected() > maxRecordBytes {
@@ -146,4 +162,21 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 		}
 	}
 	return json.Marshal(s)
+}
+
+// shortened returns a series with no more values and digits than a chart needs. It keeps the peaks.
+func shortened(s findings.Series) findings.Series {
+	stride := max((len(s.Values)+maxValues-1)/maxValues, 1)
+	out := findings.Series{Start: s.Start, Step: s.Step * int64(stride), Values: []*float64{}}
+	for values := range slices.Chunk(s.Values, stride) {
+		var peak *float64
+		for _, v := range values {
+			if v != nil && (peak == nil || *v > *peak) {
+				short, _ := strconv.ParseFloat(strconv.FormatFloat(*v, 'g', 3, 64), 64)
+				peak = &short
+			}
+		}
+		out.Values = append(out.Values, peak)
+	}
+	return out
 }

@@ -56,7 +56,7 @@ func TestTeamHasItsFindingAmongMany(t *testing.T) {
 		full := &state{Examined: s.stored().Examined}
 		for i := range findings.MaxFindings {
 			name := fmt.Sprint("other", i)
-			full.add(new(outage(name)), &observation{at: time.Now()}).Namespaces = map[string][]string{name: {"others"}}
+			full.begin(new(outage(name)), &observation{at: time.Now()}).Namespaces = map[string][]string{name: {"others"}}
 		}
 		s.store(full)
 		s.expectOfTeam(s.Keeper, "s1,web", [2]int{1, findings.MaxFindings})

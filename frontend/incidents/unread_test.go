@@ -89,7 +89,7 @@ func TestRoundThatReadsLessKeepsTheCustomers(t *testing.T) {
 			}
 			r := &record{Since: first.Since, Finding: &first}
 			s := &state{Incidents: []*record{r}}
-			s.follow(map[*record]*findings.Finding{r: &next}, &observation{at: time.UnixMilli(next.Since).Add(2 * time.Minute)})
+			s.grow(r, map[*record]*findings.Finding{r: &next}, &observation{at: time.UnixMilli(next.Since).Add(2 * time.Minute)})
 			if got := r.Finding.Affected.Who(); got != c.want {
 				t.Errorf("%q, want %q", got, c.want)
 			}

@@ -38,6 +38,20 @@ const (
 	causesShare = 2.0 / 3
 )
 
+// An incident that has ended without its traces is examined again up to maxRetries times, retryEvery apart. What has
+// made a round run out of time may be over by then.
+const (
+	maxRetries = 3
+	retryEvery = 15 * time.Minute
+)
+
+func (r *record) isDueForRetry(now time.Time) bool {
+	if !r.Finding.CauseUnread || r.isOpen() || r.Retries >= maxRetries {
+		return false
+	}
+	return elapsed(r.Until, now.UnixMilli()) >= time.Duration(r.Retries+1)*retryEvery
+}
+
 // errNewDeletion reports findings that may have been computed from data that is now deleted.
 var errNewDeletion = errors.New("data was deleted while the incidents were computed")
 
@@ -245,7 +259,10 @@ func (w *worker) follow(ctx context.Context, s *state, l limits.Findings) (reach
 		s.Judged = time.Now().UnixMilli()
 		s.Retried = 0
 	}
-	s.track(o, w.cfg.ResolveAfter)
+	s.advance(o)
+	for _, r := range o.recomputed {
+		r.Recompute = r.Recompute && (o.partial || o.failed[r.Finding.Environment] != nil)
+	}
 	w.findOwners(ctx, s, l.LabelAttributes, o.at)
 	reached = o.limits
 	if s.open() >= maxOpen {
@@ -293,7 +310,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &observation{at: now, hasSpans: len(examined.Spans) > 0}
+	o := &observation{at: now, hold: w.cfg.ResolveAfter, hasSpans: len(examined.Spans) > 0}
 	if o.late, err = s.Examined.gapsIn(ctx, d, recent); err != nil {
 		return nil, err
 	}

@@ -62,7 +62,7 @@ func (g *ranked) finding() *Finding {
 			f.Suffering = append(f.Suffering, e.service.Name)
 		}
 	}
-	f.AffectedOperations = operationsByService(suffering)
+	f.Minor = g.minorConditions()
 	f.Sidecars = g.sidecars()
 	var all, affected []string
 	senders := lead.senders()
@@ -104,17 +104,6 @@ func (g *group) suffers(e *linked) bool {
 		return false
 	}
 	return e == g.lead() || e.cause != nil && e.root().service == g.lead().service || e.isStriking() || e.ownHarm().delay() >= noticeable
-}
-
-// operationsByService returns the operations of the episodes that are about a service's own calls.
-func operationsByService(episodes []*linked) map[string][]string {
-	operations := map[string][]string{}
-	for _, e := range episodes {
-		if e.dependency.Name == "" && e.operation != "" {
-			operations[e.service.Name] = append(operations[e.service.Name], e.operation)
-		}
-	}
-	return operations
 }
 
 // countedSpans returns the TraceQL for the spans that an episode counts.

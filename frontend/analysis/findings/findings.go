@@ -162,8 +162,8 @@ type Finding struct {
 	// that release 0.4.0 or older has stored lack it.
 	Baseline *Interval `json:"baseline,omitempty"`
 
-	// AffectedOperations has, by service, the operations that are slower or fail, as far as the rollups show them.
-	AffectedOperations map[string][]string `json:"-"`
+	// Minor are the conditions of all calls that it covers. Read them with MinorConditions.
+	Minor []conditions.Minor `json:"-"`
 	// Sidecars has the service for each name under which a sidecar of Services reports.
 	Sidecars map[string]string `json:"-"`
 	Standing Standing          `json:"-"`

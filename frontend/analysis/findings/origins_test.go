@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/analysis/conditions"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -165,8 +166,8 @@ func TestBlameForFailures(t *testing.T) {
 			if c.title != "" && causeTitle(f) != c.title || !slices.Contains(f.Suffering, "front") {
 				t.Errorf("%s; suffering: %v", f.Title, f.Suffering)
 			}
-			if !slices.Contains(f.AffectedOperations["front"], "serve front") {
-				t.Errorf("the affected operations are %v", f.AffectedOperations)
+			if !slices.ContainsFunc(f.Minor, func(c conditions.Minor) bool { return c.Service == "front" && c.Operation == "serve front" }) {
+				t.Errorf("the conditions are %v", f.Minor)
 			}
 		})
 	}

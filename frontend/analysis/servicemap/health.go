@@ -15,9 +15,10 @@ type Health struct {
 	// Before holds the figures of the previous period. It is nil if that period had no such calls, or if the tenant's
 	// spans cover only a sliver of it.
 	Before *Figures `json:"before,omitempty"`
-	// Trouble lists any of Failing, Slower and Gone. It is empty if the calls are healthy.
+	// Trouble lists any of Failing, Slower and Gone. It is empty if the calls are healthy. They are failing or slower if
+	// their figures are, and they are a part of an incident. They are also failing if they have always been.
 	Trouble []string `json:"trouble,omitempty" enum:"failing,slower,gone"`
-	// Ended has those kinds of Trouble that were over before the end of the period: of each the worst spell, and then
+	// Ended has those kinds of Trouble that were over before the end of the period: of each the worst incident, and then
 	// the last if that is another.
 	Ended []Ended `json:"ended,omitempty"`
 	// New is set if the previous period had traffic, but none of these calls.
@@ -29,12 +30,7 @@ type Health struct {
 	// Waits counts the waits for work and the open streams, which are in no duration. They are among the calls of an edge
 	// or a dependency, but not among those of a service.
 	Waits *Apart `json:"waits,omitempty"`
-
-	shift shift // set with Slower
 }
-
-// shift is a duration in seconds that more calls exceed than before, and the share of the earlier calls that did.
-type shift struct{ limit, before float64 }
 
 // setFailing adds Failing, which also explains Gone.
 func (h *Health) setFailing() {
@@ -161,7 +157,6 @@ func healthOf(c *counts, periods [2]extent) Health {
 	}
 	if h.Before != nil && (grew(h.Now.P95, h.Before.P95) || grew(h.Now.Mean, h.Before.Mean)) && shifted(now, before) {
 		h.Trouble = append(h.Trouble, Slower)
-		h.shift = clearestShift(&now.durations, &before.durations)
 	}
 	if now.Calls == 0 && h.Before != nil && h.Before.Rate*periods[0].length.Seconds()/before.Weight() >= beyondBurst {
 		h.Trouble = append(h.Trouble, Gone)
@@ -229,22 +224,6 @@ func shifted(now, before *total) bool {
 		}
 	}
 	return false
-}
-
-// clearestShift returns the shift that the most calls have crossed, among the powers of two. Of equal ones it takes the
-// longest duration, which calm calls are least likely to exceed.
-func clearestShift(now, before *rollups.Histogram) (clearest shift) {
-	calls := now.Count()
-	callsBefore := before.Count()
-	var most float64
-	for e := max(now.Counts[0].Bucket.Exponent(), 1) - 1; e < now.Counts[len(now.Counts)-1].Bucket.Exponent(); e++ {
-		usual := 1 - before.UpTo(e)/callsBefore
-		if crossed := 1 - now.UpTo(e)/calls - usual; crossed >= most {
-			most = crossed
-			clearest = shift{math.Ldexp(1e-9, int(e)), usual}
-		}
-	}
-	return clearest
 }
 
 // larger reports whether the weighted share a/n is significantly larger than b/m. It uses the G-test, which,

@@ -15,57 +15,68 @@ import (
 // what changed at that time.
 const fixedAfter = 5 * time.Minute
 
-// An incident that has ended without its traces is examined again up to maxRetries times, retryEvery apart. What has
-// made a round run out of time may be over by then.
-const (
-	maxRetries = 3
-	retryEvery = 15 * time.Minute
-)
-
-func (r *record) isDueForRetry(now time.Time) bool {
-	if !r.Finding.CauseUnread || r.isOpen() || r.Retries >= maxRetries {
+// grow gives an incident the conditions of its finding in current. It reports whether it has taken its words too.
+func (s *state) grow(r *record, current map[*record]*findings.Finding, o *observation) (isRevised bool) {
+	f := current[r]
+	r.Lasted = cmp.Or(f.Until, o.now())
+	r.Retracted = r.Retracted && r.isFalseAlarm()
+	r.Finding.Environment = f.Environment // see mayContinueAs
+	f = r.withKnownCause(f)
+	if r.isBetterThan(f) {
+		r.takeHarmOf(f, o)
+		r.Rival = f.Incident
 		return false
 	}
-	return elapsed(r.Until, now.UnixMilli()) >= time.Duration(r.Retries+1)*retryEvery
+	r.Rival = ""
+	next := withSeverity(f.From(s.startOf(r, f, o.now())), r.Finding.Severity)
+	if next.Since < f.Since && r.Finding.Baseline != nil { // the detection has taken its first minutes for normal
+		next.Baseline = r.Finding.Baseline
+		next.Normal = r.normalFor(f)
+	}
+	if r.keepsCallers(f, o.now()) {
+		next = next.WithSuffering(r.Finding.Suffering)
+	}
+	next = r.withKnownAffected(next)
+	known := r.Finding.Harm
+	if r.Since == r.Finding.Since { // or else it is that of an earlier spell
+		r.Since = next.Since
+	}
+	r.replace(next, o)
+	r.FoundSince = f.Since
+	s.dropEarlierHarm(r, current, known)
+	return true
 }
 
-// follow gives some incidents the latest forms of their findings, and returns those that took them.
-func (s *state) follow(current map[*record]*findings.Finding, o *observation) (taken map[*record]bool) {
-	taken = map[*record]bool{}
-	for _, r := range s.Incidents {
-		f := current[r]
-		if f == nil {
-			continue
-		}
-		r.Lasted = cmp.Or(f.Until, o.at.UnixMilli())
-		r.Retracted = r.Retracted && r.isFalseAlarm()
-		r.Finding.Environment = f.Environment // see mayBeIn
-		f = r.withKnownCause(f)
-		if r.isBetterThan(f) {
-			r.takeHarmOf(f, o)
-			r.Rival = f.Incident
-			continue
-		}
-		r.Rival = ""
-		next := withSeverity(f.From(s.startOf(r, f, o.at.UnixMilli())), r.Finding.Severity)
-		if next.Since < f.Since && r.Finding.Baseline != nil { // the detection has taken its first minutes for normal
-			next.Baseline = r.Finding.Baseline
-			next.Normal = r.normalFor(f)
-		}
-		if r.keepsCallers(f, o.at.UnixMilli()) {
-			next = next.WithSuffering(r.Finding.Suffering)
-		}
-		next = r.withKnownAffected(next)
-		known := r.Finding.Harm
-		if r.Since == r.Finding.Since { // or else it is that of an earlier spell
-			r.Since = next.Since
-		}
-		r.replace(next, o)
-		r.FoundSince = f.Since
-		s.dropEarlierHarm(r, current, known)
-		taken[r] = true
+// replace sets the finding of an incident.
+func (r *record) replace(f *findings.Finding, o *observation) {
+	earlier := r.Namespaces
+	r.Namespaces = map[string][]string{}
+	for _, name := range servicesOf(f) {
+		r.Namespaces[name] = o.namespacesOf(name, f, earlier[name])
 	}
-	return taken
+	affectedIn := map[string][]string{}
+	for _, name := range f.Affected.Named() {
+		affectedIn[name] = o.namespacesOf(name, f, r.AffectedIn[name])
+	}
+	r.AffectedIn = affectedIn
+	r.Finding, r.Key = f.Copy(), f.Incident
+	r.Sidecars = maps.Clone(f.Sidecars)
+	r.Finding.IncidentID = cmp.Or(r.PartOf, r.ID)
+	r.Standing = &r.Finding.Standing
+	r.Hourly = f.Hourly
+	r.OngoingTitle = ""
+	r.Provisional = f.Provisional
+	r.addConditions(f.Conditions)
+	r.addEntries(o, earlier)
+	r.Seen, r.Lasted = o.now(), cmp.Or(f.Until, o.now())
+	r.Reduced, r.Recompute = "", false
+	r.Counts = nil
+	if !r.isOpen() && f.Until != 0 {
+		r.Until = f.Until
+		if r.isDisplaced() { // its end is known after all
+			r.Outcome = ""
+		}
+	}
 }
 
 // withKnownCause returns a new form of an incident's finding. If only its cause has not been read this time, it gets

@@ -59,7 +59,7 @@ func sketch(text string) *findings.Finding {
 // see runs a round with some sketches at a minute. It checks that no start moves after its time.
 func (s *state) see(t *testing.T, at float64, sketches ...string) {
 	t.Helper()
-	o := &observation{at: minute(at)}
+	o := &observation{at: minute(at), hold: 5 * time.Minute}
 	for _, text := range sketches {
 		o.found = append(o.found, sketch(text))
 	}
@@ -67,7 +67,7 @@ func (s *state) see(t *testing.T, at float64, sketches ...string) {
 	for _, r := range s.Incidents {
 		starts[r] = r.Since
 	}
-	s.track(o, 5*time.Minute)
+	s.advance(o)
 	s.notify(o.at, limits.Findings{Notify: true, MinSeverity: "major"}, true)
 	for r, since := range starts {
 		if r.Since != since && at-minuteOf(since) >= 5 {
@@ -209,7 +209,7 @@ func TestOldIncidentKeepsItsStartAndCallers(t *testing.T) {
 	s.see(t, 1, "pay 0.. caller=guess")
 	s.see(t, 2, "pay 0.. caller=web caller=cart")
 	s.see(t, 66, "pay 0.. caller=web caller=cart")
-	s.merge(&observed{Findings: []*findings.Finding{sketch("pay 4..")}, at: minute(66.5)}, nil)
+	s.advance(&observation{found: []*findings.Finding{sketch("pay 4..")}, at: minute(66.5), onDemand: true})
 	s.see(t, 67, "pay 5.. caller=cart")
 	r := s.Incidents[0]
 	_, isRestricted := r.Namespaces["web"]
@@ -312,7 +312,7 @@ func TestOutageThatReturnsMildly(t *testing.T) {
 	}
 }
 
-func TestEchoOfAnotherIncidentIsRemoved(t *testing.T) {
+func TestEarlyViewOfAnotherIncidentIsNotListed(t *testing.T) {
 	for name, c := range map[string]struct {
 		echo, other string
 		isKept      bool
@@ -329,9 +329,9 @@ func TestEchoOfAnotherIncidentIsRemoved(t *testing.T) {
 			for at := 3.0; at < 20; at++ {
 				s.see(t, at, c.other)
 			}
-			isKept := s.find(func(r *record) bool { return r.Finding.Kind == findings.Slow }) != nil
-			if isKept != c.isKept {
-				t.Errorf("the incident is kept: %t", isKept)
+			isKept := s.find(func(r *record) bool { return r.Finding.Kind == findings.Slow && r.isListed() }) != nil
+			if isKept != c.isKept || len(s.Incidents) != 2 {
+				t.Errorf("the incident is listed: %t, and %d IDs are left", isKept, len(s.Incidents))
 			}
 		})
 	}

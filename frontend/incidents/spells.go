@@ -1,0 +1,111 @@
+package incidents
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+)
+
+// A fault that returns before its incident is resolved stays that incident. Each earlier spell keeps its finding in a
+// record of its own.
+
+// keepSpell stores the finding of an incident apart, before that of its return replaces it.
+func (s *state) keepSpell(r *record) {
+	spell := *r
+	spell.ID, spell.PartOf = s.newID(r.Finding), r.ID
+	spell.Since, spell.Until = r.Finding.Since, r.Finding.Until
+	spell.Notified = 0
+	spell.Labels = nil
+	spell.Earlier = nil
+	spell.Owners = nil
+	spell.Conditions = nil
+	s.Incidents = append(s.Incidents, &spell)
+	r.Quiet = 0
+}
+
+// withSpells returns the finding of an incident as people read it: from its first start, and with all its harm.
+func (s *state) withSpells(r *record) *findings.Finding { return s.afterSpells(r, r.Finding) }
+
+// hasLaterSpellIn reports whether the fault of a spell has returned by the end of a period.
+func (s *state) hasLaterSpellIn(r *record, p findings.Period) bool {
+	isLater := func(o *record) bool {
+		return cmp.Or(o.PartOf, o.ID) == r.PartOf && o.Finding.Since > r.Finding.Since && o.overlaps(p) && o.isShown()
+	}
+	return r.PartOf != "" && s.find(isLater) != nil
+}
+
+// afterSpells adds the earlier spells of an incident to f, which is a form of the finding of r. That may itself be a spell.
+func (s *state) afterSpells(r *record, f *findings.Finding) *findings.Finding {
+	measuredFrom := r.earliestSince()
+	for _, spell := range slices.Backward(s.Incidents) {
+		switch {
+		case spell.PartOf != cmp.Or(r.PartOf, r.ID) || spell.Retracted || r.PartOf != "" && spell.Since >= r.Since:
+		case measuredFrom < spell.end(): // the detection has joined them since
+			f = f.From(spell.Since)
+		default:
+			f = f.After(spell.Finding)
+			measuredFrom = spell.earliestSince()
+		}
+	}
+	return f
+}
+
+// worstSeverities returns the highest severity of the spells of each incident that has several, by its ID.
+func (s *state) worstSeverities() map[string]findings.Severity {
+	worst := map[string]findings.Severity{}
+	for _, r := range s.Incidents {
+		if r.PartOf != "" {
+			worst[r.PartOf] = findings.Minor
+		}
+	}
+	for _, r := range s.Incidents {
+		id := cmp.Or(r.PartOf, r.ID)
+		if worst[id] != "" && !r.Retracted && rankOf(r.Finding.Severity) > rankOf(worst[id]) {
+			worst[id] = r.Finding.Severity
+		}
+	}
+	return worst
+}
+
+// joinSpells prepares the incidents that have returned for an answer. The state must not be stored afterwards.
+func (s *state) joinSpells() {
+	worst := s.worstSeverities()
+	for _, r := range s.Incidents {
+		if r.Since < r.Finding.Since {
+			r.Returned = r.Finding.Since
+			r.worst = worst[r.ID]
+			r.Finding = s.withSpells(r)
+		}
+	}
+}
+
+// listed returns an incident with its highest severity. The record keeps the present one, which reviews and alerts need.
+func (r *record) listed() Incident {
+	r.Finding.Describe(time.Now())
+	i := r.Incident
+	i.Owner = r.ownerLabels(blameOf(r.labels()))
+	if r.worst != "" {
+		i.Finding = r.Finding.Copy()
+		i.Finding.Severity = r.worst
+		if r.worst != findings.Minor {
+			i.Finding.WhyMinor = nil
+		}
+	}
+	i.Finding = r.answered(i.Finding, alertEnvironment(i.Finding))
+	return i
+}
+
+// restoreSpell is the reverse of keepSpell.
+func (s *state) restoreSpell(r, spell *record) {
+	r.replace(spell.Finding, &observation{at: time.UnixMilli(spell.Seen)})
+	r.Namespaces = spell.Namespaces
+	r.AffectedIn = spell.AffectedIn
+	r.Sidecars = spell.Sidecars
+	r.Reduced = spell.Reduced
+	r.Recompute = spell.Recompute
+	r.FoundSince = spell.FoundSince
+	r.Quiet = spell.Quiet
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(o *record) bool { return o == spell })
+}

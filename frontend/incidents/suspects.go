@@ -1,0 +1,89 @@
+package incidents
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/conditions"
+	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// troubleKinds has the kinds of conditions that confirm each trouble of the map.
+var troubleKinds = map[string][]findings.Kind{
+	servicemap.Failing: {findings.Errors},
+	servicemap.Slower:  {findings.Slow, findings.Creep, findings.Calls},
+}
+
+// Confirm gives the suspects of a map or a list the state of the incidents that a request finds: their trouble goes on,
+// has ended, or is none. It reads nothing without suspects. k may be nil.
+func (k *Keeper) Confirm(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request, suspects []servicemap.Suspect) error {
+	if len(suspects) == 0 {
+		return nil
+	}
+	a, err := k.Findings(ctx, source, id, r)
+	if err != nil {
+		return err
+	}
+	hasAll := !a.Unchecked && len(a.Findings) < findings.MaxFindings && len(failuresOf(a)) == 0
+	held := map[*findings.Finding][]conditions.Minor{}
+	for _, f := range a.Findings {
+		held[f] = f.MinorConditions()
+	}
+	for _, s := range suspects {
+		for _, trouble := range slices.Clone(s.Trouble) {
+			var spells []servicemap.Ended
+			for _, f := range a.Findings {
+				if spell, ok := spellOf(s, trouble, f, held[f]); ok {
+					spells = append(spells, spell)
+				}
+			}
+			goesOn := slices.ContainsFunc(spells, func(e servicemap.Ended) bool { return e.Until == 0 })
+			switch {
+			case len(spells) == 0 && hasAll && troubleKinds[trouble] != nil:
+				s.Acquit(trouble)
+			case !goesOn:
+				s.Ended = append(s.Ended, worstAndLast(spells)...)
+			}
+		}
+	}
+	return nil
+}
+
+// spellOf returns the time in which a suspect has had a trouble as a part of a finding. Until is 0 if that goes on.
+func spellOf(s servicemap.Suspect, trouble string, f *findings.Finding, held []conditions.Minor) (spell servicemap.Ended, ok bool) {
+	spell = servicemap.Ended{Trouble: trouble, Since: f.Since}
+	goesOn := false
+	for _, c := range held {
+		isOfKind := slices.Contains(troubleKinds[trouble], findings.Kind(c.Kind)) || c.Kind == "" && troubleKinds[trouble] != nil
+		if isOfKind && slices.ContainsFunc(s.Of, func(calls servicemap.Calls) bool { return isOf(c, calls) }) {
+			ok = true
+			goesOn = goesOn || c.Until == 0
+			spell.Until = max(spell.Until, c.Until)
+		}
+	}
+	if goesOn || f.Until != 0 {
+		spell.Until = f.Until
+	}
+	return spell, ok
+}
+
+func isOf(c conditions.Minor, calls servicemap.Calls) bool {
+	calls.Service = cmp.Or(calls.Service, c.Service)
+	return c.Overlaps(conditions.Subject(calls)) && (calls.Peer == "" || calls.Peer == c.Peer)
+}
+
+// worstAndLast returns the first of some spells, and the latest if that is after it.
+func worstAndLast(spells []servicemap.Ended) []servicemap.Ended {
+	if len(spells) == 0 {
+		return nil
+	}
+	last := slices.MaxFunc(spells, func(a, b servicemap.Ended) int { return cmp.Compare(a.Since, b.Since) })
+	if last.Since < spells[0].Until {
+		return spells[:1]
+	}
+	return []servicemap.Ended{spells[0], last}
+}
