@@ -72,7 +72,8 @@ func TestEndedTroubleHasItsTimes(t *testing.T) {
 		isOver           bool
 	}{
 		{"failed", servicemap.Failing, minutes, true},
-		{"failed", servicemap.Failing, to + 1, false},
+		{"failed", servicemap.Failing, to, false},
+		{"failed", servicemap.Failing, to + 1, true}, // as soon as its incident has ended
 		{"was slow", servicemap.Slower, minutes, true},
 		{"was slow beside slower calls", servicemap.Slower, minutes, true},
 		{"fails", servicemap.Failing, minutes, false},

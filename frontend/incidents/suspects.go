@@ -58,7 +58,7 @@ func spellOf(s servicemap.Suspect, trouble string, f *findings.Finding, held []c
 	spell = servicemap.Ended{Trouble: trouble, Since: f.Since}
 	goesOn := false
 	for _, c := range held {
-		isOfKind := slices.Contains(troubleKinds[trouble], findings.Kind(c.Kind)) || c.Kind == "" && troubleKinds[trouble] != nil
+		isOfKind := slices.Contains(troubleKinds[trouble], findings.Kind(c.Kind))
 		if isOfKind && slices.ContainsFunc(s.Of, func(calls servicemap.Calls) bool { return isOf(c, calls) }) {
 			ok = true
 			goesOn = goesOn || c.Until == 0

@@ -4,8 +4,8 @@ package conditions
 // subject, and not only those of an entry. Its JSON is stored with its incident.
 type Minor struct {
 	Subject
-	// Kind is that of the API. It is empty if it is not known.
-	Kind string `json:"kind,omitempty"`
+	// Kind is that of the API.
+	Kind string `json:"kind"`
 	// Since and Until are Unix milliseconds. Until is 0 while it goes on.
 	Since int64 `json:"since"`
 	Until int64 `json:"until,omitempty"`

@@ -30,11 +30,11 @@ func (f *Finding) MinorConditions() []conditions.Minor {
 	all := slices.Clone(f.Minor)
 	if len(all) == 0 {
 		own := conditions.Subject{Service: f.Service, Namespace: f.ServiceNamespace, Operation: f.Operation, Peer: cmp.Or(f.Dependency, f.Peer)}
-		all = append(all, conditions.Minor{Subject: own, Since: f.Since, Until: f.Until})
+		all = append(all, conditions.Minor{Subject: own, Kind: string(f.Kind), Since: f.Since, Until: f.Until})
 	}
 	for _, name := range f.Services() {
 		if !slices.ContainsFunc(all, func(c conditions.Minor) bool { return c.Service == name }) {
-			all = append(all, conditions.Minor{Service: name, Since: f.Since, Until: f.Until, IsSymptom: true})
+			all = append(all, conditions.Minor{Service: name, Kind: string(f.Kind), Since: f.Since, Until: f.Until, IsSymptom: true})
 		}
 	}
 	return all
