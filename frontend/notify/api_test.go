@@ -87,6 +87,41 @@ func TestMuteKeepsTheResolutionOfAnAttemptedOpening(t *testing.T) {
 	})
 }
 
+func TestReceiverThatSurelyMissedAMutedAlertGetsNoResolution(t *testing.T) {
+	for _, status := range []int{connectionRefused, http.StatusNotFound, http.StatusTooManyRequests, http.StatusBadRequest} {
+		inLab(t, func(l *lab) {
+			l.respondWith(func(a arrival) int { return map[string]int{"pager": status}[a.receiver] })
+			f, a := l.start(), firing("A", "severity", "critical")
+			f.offer(a)
+			l.want(time.Minute, "chat firing A")
+			l.mute(f, `{"for": "1h"}`)
+			f.stop()
+			l.respondWith(nil)
+			l.start().offer(resolved(a))
+			l.want(2*time.Hour, "chat resolved A")
+		})
+	}
+}
+
+func TestOneAttemptThatMayHaveArrivedIsEnough(t *testing.T) {
+	for _, then := range []int{connectionRefused, http.StatusBadRequest} {
+		inLab(t, func(l *lab) {
+			l.respondWith(always(http.StatusGatewayTimeout))
+			f, a := l.start(), firing("A")
+			f.offer(a)
+			l.want(time.Millisecond)
+			l.respondWith(always(then))
+			l.want(5 * time.Minute)
+			if then == connectionRefused {
+				l.mute(f, `{"for": "1h"}`)
+			}
+			l.respondWith(nil)
+			f.offer(resolved(a))
+			l.want(2*time.Minute, "chat resolved A")
+		})
+	}
+}
+
 func TestMuteConditions(t *testing.T) {
 	a := firing("ErrorBudgetBurningFast", "objective", "checkout", "service", "shop", "severity", "critical", "environment", "prod")
 	for body, want := range map[string]bool{

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"cmp"
+	"maps"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/notify/receivers"
@@ -47,12 +48,19 @@ func (p *plan) record() {
 		}
 		p.box.Attempts[o.receiver] = attempt
 		e := p.box.entry(o.key)
-		switch {
-		case o.failure != nil || e == nil || e.To[o.receiver] == nil:
+		if e == nil || e.To[o.receiver] == nil {
+			continue
+		}
+		switch d := e.To[o.receiver]; {
+		case o.failure != nil:
+			// Each claim counts once, although the outbox may have this outcome already.
+			if d.Claim == p.name && !o.failure.MayHaveArrived() {
+				d.Missed++
+			}
 		case o.resolution:
 			delete(e.To, o.receiver)
-		case !e.To[o.receiver].Opened:
-			e.To[o.receiver] = &delivery{Opened: true}
+		case !d.Opened:
+			*d = delivery{Opened: true, At: attempt.At}
 		}
 	}
 	for _, e := range p.entries() {
@@ -124,22 +132,29 @@ func (p *plan) next(receiver string) (next *entry) {
 	return next
 }
 
-// deletedDetails stands for the details that a deletion has removed from an entry.
-func deletedDetails(e *entry) *receivers.Details {
-	d := &receivers.Details{
+// textOf returns the details of an entry, or a substitute if a deletion has removed them.
+func (p *plan) textOf(e *entry) receivers.Details {
+	if d := p.detailsOf(e); d != nil {
+		return *d
+	}
+	return receivers.Details{
 		Labels:      map[string]string{receivers.NameLabel: receivers.DeletedAlert},
 		Annotations: map[string]string{"summary": "An alert whose details were deleted"},
 	}
-	if e.Outcome != "" {
-		d.Annotations[receivers.OutcomeAnnotation] = e.Outcome
-	}
-	return d
 }
 
 func (p *plan) message(e *entry, d *delivery) *receivers.Message {
-	m := &receivers.Message{Details: *cmp.Or(p.detailsOf(e), deletedDetails(e)), Key: e.Key, Fingerprint: e.Fingerprint, StartsAt: time.UnixMilli(e.Start), UI: p.o.UIOf(p.id)}
-	if d.Opened {
-		m.EndsAt = time.UnixMilli(e.End)
+	m := &receivers.Message{Details: p.textOf(e), Key: e.Key, Fingerprint: e.Fingerprint, StartsAt: time.UnixMilli(e.Start), UI: p.o.UIOf(p.id)}
+	if !d.Opened {
+		return m
+	}
+	last := p.lastOf(e, d)
+	text := p.textOf(last)
+	m.EndsAt = time.UnixMilli(max(last.End, e.Start))
+	m.Annotations, m.Verbatim.Annotations = map[string]string{}, text.Verbatim.Annotations
+	maps.Copy(m.Annotations, text.Annotations)
+	if last.Outcome != "" {
+		m.Annotations[receivers.OutcomeAnnotation] = last.Outcome
 	}
 	return m
 }

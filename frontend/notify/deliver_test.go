@@ -34,7 +34,7 @@ func TestAlertThatIsNoLongerOfferedIsResolved(t *testing.T) {
 		l.want(time.Hour)
 		f.offer()
 		l.want(absenceLimit - time.Second)
-		l.want(2*time.Second, "chat resolved A")
+		l.want(2*time.Second, "chat resolved A withdrawn")
 		if f.Busy() {
 			l.Error("the feed is still busy")
 		}
@@ -43,7 +43,7 @@ func TestAlertThatIsNoLongerOfferedIsResolved(t *testing.T) {
 		f.offer(firing("B"))
 		l.want(time.Second, "chat firing B")
 		f.offer(firing("B"))
-		l.want(time.Second, "chat resolved B", "chat firing B")
+		l.want(time.Second, "chat resolved B withdrawn", "chat firing B")
 		l.want(time.Hour)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/internal/cluster/duty"
@@ -65,7 +66,7 @@ func without(names, others []string) []string {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return slices.Contains(others, name) })
 }
 
-// Deliveries is what the outbox of a tenant said at one moment. A nil *Deliveries knows nothing.
+// Deliveries is what the outbox of a tenant said at one moment. Only Of may be called on a nil *Deliveries.
 type Deliveries struct {
 	id           tenant.ID
 	box          outbox
@@ -101,22 +102,44 @@ func (d *Deliveries) Of(source string, a *Alert) *Delivery {
 	if d == nil {
 		return nil
 	}
-	var keys []string
-	for _, id := range append([]string{a.ID}, a.StandIns...) {
-		keys = append(keys, keyOf(d.id, source, id))
-	}
-	fingerprint := receivers.Fingerprint(a.Labels)
 	out := &Delivery{Waiting: d.routes.Receivers(a.details()), Alertmanager: d.alertmanager}
-	for _, e := range d.box.Entries {
-		hasLabels := a.ID == "" && !e.ended() && e.Fingerprint == fingerprint
-		if hasLabels || slices.Contains(keys, e.Key) {
-			out.add(e)
-		}
+	for _, e := range d.entriesOf(source, a) {
+		out.add(e)
 	}
 	out.Sent = without(out.Sent, nil)
 	out.Muted = without(out.Muted, out.Sent)
 	out.Waiting = without(out.Waiting, slices.Concat(out.Sent, out.Muted))
 	return out
+}
+
+// Arrivals returns when each receiver has accepted a firing alert or a stand-in, in Unix milliseconds, as far as that is known.
+func (d *Deliveries) Arrivals(source string, a *Alert) map[string]int64 {
+	times := map[string]int64{}
+	for _, e := range d.entriesOf(source, a) {
+		for name, to := range e.To {
+			if to.At != 0 && times[name] == 0 {
+				times[name] = to.At
+			}
+		}
+	}
+	return times
+}
+
+// Mutes returns the active ones.
+func (d *Deliveries) Mutes() []Mute {
+	return slices.DeleteFunc(slices.Clone(d.box.Mutes), func(m Mute) bool { return !m.isActive(time.Now()) })
+}
+
+func (d *Deliveries) entriesOf(source string, a *Alert) []*entry {
+	var keys []string
+	for _, id := range append([]string{a.ID}, a.StandIns...) {
+		keys = append(keys, keyOf(d.id, source, id))
+	}
+	fingerprint := receivers.Fingerprint(a.Labels)
+	return slices.DeleteFunc(slices.Clone(d.box.Entries), func(e *entry) bool {
+		hasLabels := a.ID == "" && !e.ended() && e.Fingerprint == fingerprint
+		return !hasLabels && !slices.Contains(keys, e.Key)
+	})
 }
 
 func (d *Delivery) add(e *entry) {

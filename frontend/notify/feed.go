@@ -41,6 +41,8 @@ type Alert struct {
 	ServiceNamespace, DependencyNamespace string
 	// Affected is that of receivers.Details. Alertmanager gets one alert for each.
 	Affected []receivers.Affected
+	// Former is that of receivers.Details.
+	Former []receivers.Former
 	// Lapsed is set if the source does not know whether the alert still fires. It is neither opened nor resolved.
 	Lapsed bool
 	// Successor is the ID of the alert that takes the place of a resolved one. Its opening is sent first.
@@ -54,7 +56,7 @@ func (a *Alert) resolved() bool { return !a.EndsAt.IsZero() }
 
 func (a *Alert) details() *receivers.Details {
 	return &receivers.Details{Labels: a.Labels, Annotations: a.Annotations, Link: a.GeneratorURL, URLs: a.URLs, Affected: a.Affected, Verbatim: a.Verbatim,
-		Service: a.Service, Environment: a.Environment, ServiceNamespace: a.ServiceNamespace, DependencyNamespace: a.DependencyNamespace}
+		Service: a.Service, Environment: a.Environment, ServiceNamespace: a.ServiceNamespace, DependencyNamespace: a.DependencyNamespace, Former: a.Former}
 }
 
 // Source describes what produces alerts.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,10 +59,10 @@ type lab struct {
 
 // arrival is a request to a webhook.
 type arrival struct {
-	receiver     string
-	Status       string
-	CommonLabels map[string]string
-	Alerts       []struct {
+	receiver                        string
+	Status                          string
+	CommonLabels, CommonAnnotations map[string]string
+	Alerts                          []struct {
 		Annotations map[string]string
 		Fingerprint string
 	}
@@ -93,17 +94,24 @@ func inLab(t *testing.T, test func(*lab)) {
 
 func (l *lab) write(text string) { must(l, os.WriteFile(l.file, []byte(text), 0o600)) }
 
+// connectionRefused is a result of lab.respond.
+const connectionRefused = -1
+
 func (l *lab) RoundTrip(r *http.Request) (*http.Response, error) {
 	a := arrivalOf(r)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.requests++
 	if l.respond != nil {
-		if status := l.respond(a); status != 0 {
+		switch status := l.respond(a); status {
+		case 0:
+		case connectionRefused:
+			return nil, syscall.ECONNREFUSED
+		default:
 			return answer(status), nil
 		}
 	}
-	l.accepted = append(l.accepted, a.receiver+" "+a.Status+" "+a.CommonLabels["alertname"])
+	l.accepted = append(l.accepted, strings.TrimSpace(a.receiver+" "+a.Status+" "+a.CommonLabels["alertname"]+" "+a.CommonAnnotations["outcome"]))
 	return answer(http.StatusOK), nil
 }
 

@@ -19,8 +19,8 @@ import (
 
 const (
 	maxMutes, maxMuteBytes = 100, 500
-	// longestMute keeps a forgotten mute from hiding alerts for ever.
-	longestMute = 30 * 24 * time.Hour
+	// LongestMute keeps a forgotten mute from hiding alerts for ever.
+	LongestMute = 30 * 24 * time.Hour
 )
 
 // Mute holds back the firing notifications of the alerts that meet all its conditions. Times are Unix milliseconds.
@@ -52,8 +52,12 @@ func (m *Mute) selectsNoEnvironment() bool {
 
 func (m *Mute) isActive(now time.Time) bool { return now.UnixMilli() < m.Until }
 
-// Matches reports whether an alert meets all conditions.
+// Matches reports whether an alert meets all conditions, or would if its rule had not been edited during the mute.
 func (m *Mute) Matches(d *receivers.Details) bool {
+	return m.selects(d) || slices.ContainsFunc(d.Former, func(f receivers.Former) bool { return m.At <= f.Until && m.selects(d.Before(f)) })
+}
+
+func (m *Mute) selects(d *receivers.Details) bool {
 	if m.Name != "" && !receivers.Meets(d.Labels[receivers.NameLabel], m.Name) && !receivers.Meets(d.Labels["objective"], m.Name) {
 		return false
 	}
@@ -117,7 +121,7 @@ func parseMute(body []byte, user string) (Mute, error) {
 		return Mute{}, errorf(http.StatusBadRequest, `want JSON such as {"for": "2h", "service": "checkout"}: %.200v`, err)
 	}
 	length, err := setting.ParseDuration(strings.TrimSpace(req.For))
-	if err != nil || length < time.Second || length > longestMute {
+	if err != nil || length < time.Second || length > LongestMute {
 		return Mute{}, errorf(http.StatusBadRequest, "for: want a duration from 1s to 30d, such as 2h")
 	}
 	now := time.Now()

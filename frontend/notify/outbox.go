@@ -66,13 +66,21 @@ type entry struct {
 type delivery struct {
 	// Opened is set once the opening has arrived.
 	Opened bool `json:"opened,omitempty"`
+	// At is when it arrived. It is 0 if it only may have, or if a release up to 0.6.0 has stored the delivery.
+	At int64 `json:"at,omitempty"`
 	// Muted holds back the opening, although the entry may not be muted for other receivers.
 	Muted bool `json:"muted,omitempty"`
-	// Attempts counts the claims for the message that is due.
+	// Attempts counts the claims for the message that is due, and Missed those of them that have surely not arrived.
 	Attempts int `json:"attempts,omitempty"`
+	Missed   int `json:"missed,omitempty"`
 	// Claim is the ID of the courier that is sending that message.
 	Claim string `json:"claim,omitempty"`
+	// EndsWith is the key of a successor that the receiver has never had. The resolution says how that one has ended.
+	EndsWith string `json:"endsWith,omitempty"`
 }
+
+// mayHaveArrived reports whether the receiver may have had the message that is due.
+func (d *delivery) mayHaveArrived() bool { return d.Attempts > d.Missed }
 
 func (e *entry) ended() bool { return e.End != 0 }
 
@@ -97,7 +105,7 @@ func (e *entry) isDue(d *delivery) bool {
 // bytes estimates the size of the stored entry. JSON takes up to six bytes for one of a text.
 func (e *entry) bytes() int {
 	details, _ := json.Marshal(e.Details) // strings never fail
-	return 160 + len(e.Next) + len(e.Outcome) + 120*len(e.To) + len(details)
+	return 160 + len(e.Next) + len(e.Outcome) + 180*len(e.To) + len(details)
 }
 
 // shortened returns details for the store. Their labels are not masked, because routes and mutes need them.
@@ -109,7 +117,7 @@ func shortened(d *receivers.Details) *receivers.Details {
 		}
 		return out
 	}
-	short := &receivers.Details{Labels: cut(d.Labels), Annotations: cut(d.MaskedAnnotations()), URLs: d.URLs, Affected: d.Affected, Verbatim: d.Verbatim,
+	short := &receivers.Details{Labels: cut(d.Labels), Annotations: cut(d.MaskedAnnotations()), URLs: d.URLs, Affected: d.Affected, Verbatim: d.Verbatim, Former: d.Former,
 		Service: receivers.Cut(d.Service, maxValueBytes), Environment: receivers.Cut(d.Environment, maxValueBytes),
 		ServiceNamespace: receivers.Cut(d.ServiceNamespace, maxValueBytes), DependencyNamespace: receivers.Cut(d.DependencyNamespace, maxValueBytes)}
 	if len(d.Link) <= maxValueBytes {

@@ -90,11 +90,25 @@ func (p *plan) apply() {
 		p.applyMutes(e)
 		p.giveUp(e)
 	}
-	p.box.Entries = slices.DeleteFunc(p.box.Entries, func(e *entry) bool {
-		finished := e.Source == p.source.Name && e.ended() && len(e.To) == 0
-		return finished && saved && p.alert(e) == nil && p.passed(e.End, rememberFor)
-	})
+	p.forget(saved)
 	maps.DeleteFunc(p.box.Attempts, func(name string, _ Attempt) bool { return p.file.Receiver(name) == nil })
+}
+
+// forget removes the texts that no message needs any more, and later their entries.
+func (p *plan) forget(hasSavedOffer bool) {
+	quoted := map[string]bool{}
+	for _, e := range p.entries() {
+		for _, d := range e.To {
+			quoted[d.EndsWith] = true
+		}
+	}
+	p.box.Entries = slices.DeleteFunc(p.box.Entries, func(e *entry) bool {
+		if e.Source != p.source.Name || !e.ended() || len(e.To) > 0 || quoted[e.Key] {
+			return false
+		}
+		e.Details, e.Fingerprint = nil, ""
+		return hasSavedOffer && p.alert(e) == nil && p.passed(e.End, rememberFor)
+	})
 }
 
 // addNew adds the offered alerts that have a route and no entry, the oldest first.
@@ -140,7 +154,7 @@ func (p *plan) addNew() {
 	// A webhook knows an alert by its labels, so a late resolution of an earlier period would end the new one.
 	for _, e := range p.entries() {
 		if !e.ended() && firing[e.Fingerprint] && p.alert(e) == nil {
-			p.end(e, p.now)
+			p.withdraw(e)
 		}
 	}
 }
@@ -179,7 +193,7 @@ func (p *plan) follow(e *entry) {
 		if left > 0 {
 			p.wakeIn(left)
 		} else {
-			p.end(e, p.now)
+			p.withdraw(e)
 		}
 	case a.resolved():
 		p.end(e, a.EndsAt)
@@ -209,6 +223,15 @@ func (p *plan) keepLastWords(e *entry) {
 
 func (p *plan) end(e *entry, at time.Time) { e.End = max(at.UnixMilli(), e.Start, 1) }
 
+// withdraw ends an entry that its source no longer offers. Nothing says that it has recovered.
+func (p *plan) withdraw(e *entry) {
+	p.end(e, p.now)
+	e.Outcome = receivers.Withdrawn
+	if e.Details != nil {
+		e.Details.Annotations = receivers.WithOutcome(e.Details.Annotations, e.Outcome, "Clew has lost track of this alert, and cannot tell whether it has recovered.")
+	}
+}
+
 // applyMutes holds back the opening of a muted alert, and drops it if the alert ends meanwhile.
 func (p *plan) applyMutes(e *entry) {
 	details := p.detailsOf(e)
@@ -231,11 +254,21 @@ func (p *plan) applyMutes(e *entry) {
 		case !e.Muted && !d.Muted, d.Opened:
 		case !e.ended():
 			p.wakeIn(pollInterval) // any frontend can end the mute
-		case d.Attempts == 0 && !p.succeedsAt(e, name):
-			p.drop(e, name, droppedMuted)
-		case d.Claim == "": // the opening may have arrived, or that of its predecessor has, and the receiver must learn of the end
-			*d = delivery{Opened: true}
+		default:
+			p.skipOpening(e, name, droppedMuted)
 		}
+	}
+}
+
+// skipOpening gives up the opening of an ended alert. Only a receiver that may have had it gets the resolution.
+func (p *plan) skipOpening(e *entry, receiver, reason string) {
+	switch d := e.To[receiver]; {
+	case d.Claim != "": // the outcome of that request decides
+	case d.mayHaveArrived():
+		*d = delivery{Opened: true}
+	default:
+		p.drop(e, receiver, reason)
+		p.passEndBack(e, receiver)
 	}
 }
 
@@ -254,7 +287,7 @@ func (p *plan) mutesOf(d *receivers.Details, mutes []Mute) (all bool, byReceiver
 	return all, byReceiver
 }
 
-// giveUp drops the deliveries of an ended alert that cannot succeed, and the texts that are no longer needed.
+// giveUp drops the deliveries of an ended alert that cannot succeed.
 func (p *plan) giveUp(e *entry) {
 	if !e.ended() {
 		return
@@ -264,12 +297,12 @@ func (p *plan) giveUp(e *entry) {
 		case p.sending[name] == e.Key:
 		case p.passed(e.End, giveUpAfter):
 			p.drop(e, name, droppedExpired)
-		case p.refused[step{e.Key, name, d.Opened}]:
+		case !p.refused[step{e.Key, name, d.Opened}]:
+		case d.Opened:
 			p.drop(e, name, droppedRefused)
+		default:
+			p.skipOpening(e, name, droppedRefused)
 		}
-	}
-	if len(e.To) == 0 {
-		e.Details, e.Fingerprint = nil, ""
 	}
 }
 

@@ -1,6 +1,6 @@
 package notify
 
-import "slices"
+import "cmp"
 
 // A source ends an alert in favour of a successor if the problem goes on under other labels. No receiver may then be
 // left without a firing alert, so the resolution waits for the opening of the successor.
@@ -63,10 +63,20 @@ func (p *plan) isUntold(e *entry) (untold bool) {
 	return untold
 }
 
-// succeedsAt reports whether an entry is the successor of one that still fires at a receiver.
-func (p *plan) succeedsAt(e *entry, receiver string) bool {
-	return slices.ContainsFunc(p.box.Entries, func(earlier *entry) bool {
-		d := earlier.To[receiver]
-		return earlier.Next == e.Key && d != nil && d.Opened
-	})
+// passEndBack is for an entry that has ended before a receiver has had it. The predecessors that still fire there tell
+// of its end in place of their own, which would say that the problem goes on.
+func (p *plan) passEndBack(e *entry, receiver string) {
+	for _, earlier := range p.box.Entries {
+		if d := earlier.To[receiver]; d != nil && d.Opened && earlier.ended() && p.lastOf(earlier, d).Next == e.Key {
+			d.EndsWith = e.Key
+		}
+	}
+}
+
+// lastOf returns the entry of whose end the resolution of a delivery tells.
+func (p *plan) lastOf(e *entry, d *delivery) *entry {
+	if d.EndsWith == "" {
+		return e
+	}
+	return cmp.Or(p.box.entry(d.EndsWith), e)
 }

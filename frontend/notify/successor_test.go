@@ -79,6 +79,43 @@ func TestMutedSuccessorKeepsItsPredecessorFiring(t *testing.T) {
 			l.Errorf("%g messages count as overdue", pending)
 		}
 		f.offer(both[0], resolved(both[1]))
-		l.want(time.Second, "chat resolved mild", "chat resolved worse")
+		l.want(time.Hour, "chat resolved mild")
+	})
+}
+
+// The receiver knows only the first of three alerts, and must learn how the last has ended.
+func TestPredecessorTellsTheEndOfMutedSuccessors(t *testing.T) {
+	inLab(t, func(l *lab) {
+		f := l.start()
+		chain := []Alert{incident("severity", "minor"), incident("severity", "major"), incident("severity", "critical")}
+		chain[1].ID, chain[2].ID = "major", "critical"
+		f.offer(chain[0])
+		l.want(time.Second, "chat firing ClewFinding")
+		l.mute(f, `{"for": "1h"}`)
+		for i := range 2 {
+			chain[i] = resolved(chain[i])
+			chain[i].Successor, chain[i].Annotations = chain[i+1].ID, map[string]string{"outcome": "worsened", "summary": "It goes on"}
+			f.offer(chain[:i+2]...)
+			l.want(time.Minute)
+		}
+		l.respondWith(always(http.StatusServiceUnavailable))
+		chain[2] = resolved(chain[2])
+		chain[2].Annotations = map[string]string{"summary": "It is over"}
+		f.offer(chain...)
+		l.want(time.Minute)
+		f.offer()
+		l.want(2 * rememberFor)
+		f.stop()
+		l.respondWith(func(got arrival) int {
+			if got.CommonLabels["severity"] != "minor" || got.CommonAnnotations["summary"] != "It is over" {
+				l.Errorf("the resolution is %+v", got)
+			}
+			return 0
+		})
+		l.start().offer()
+		l.want(time.Minute, "chat resolved ClewFinding")
+		if strings.Contains(l.stored(), "entries") {
+			l.Errorf("the outbox is %s", l.stored())
+		}
 	})
 }

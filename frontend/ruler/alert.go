@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -49,6 +50,10 @@ type alert struct {
 	// finds it. 0.6.0 drops both.
 	Owed     time.Duration `cbor:",omitempty"`
 	OnlyLate bool          `cbor:",omitempty"`
+	// Edited is set from a change of its rule's condition until an evaluation finds it again. Former is ruleState.Former, once
+	// it is resolved. 0.6.0 drops both.
+	Edited bool               `cbor:",omitempty"`
+	Former []receivers.Former `cbor:",omitempty"`
 }
 
 func (a *alert) firing() bool { return !a.FiredAt.IsZero() }
@@ -68,7 +73,7 @@ func (a *alert) id() string { return labels.FromMap(a.Labels).String() }
 
 // bytes estimates the memory that the alert uses.
 func (a *alert) bytes() int64 {
-	n := 256 + len(a.Link)
+	n := 256*(1+len(a.Former)) + len(a.Link)
 	for _, link := range a.URLs {
 		n += 16 + len(link)
 	}
@@ -125,7 +130,7 @@ func (t timing) advance(old, found []alert, now time.Time, gap time.Duration) (a
 			a.refresh(&fresh)
 			a.Held = max(a.Held, fresh.Held)
 			a.LastCalls = fresh.LastCalls
-			a.OnlyLate = false
+			a.OnlyLate, a.Edited = false, false
 			a.KeepFiringSince, a.Absent, a.Unconfirmed = time.Time{}, 0, false
 		case a.KeepFiringSince.IsZero():
 			a.KeepFiringSince = now
@@ -168,7 +173,7 @@ func withRaised(old, raised []alert, now time.Time, most time.Duration) (active 
 			a.refresh(&fresh)
 		}
 		a.Owed = min(max(a.Owed, owedSlack)+fresh.Owed, most+owedSlack)
-		a.Absent, a.Unconfirmed = 0, false
+		a.Absent, a.Unconfirmed, a.Edited = 0, false, false
 		if !a.firing() {
 			a.FiredAt = now
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/clewtrace/clew/frontend/notify"
+	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/frontend/ruler/stored"
 	"github.com/clewtrace/clew/storage/rollups/promnames"
@@ -69,6 +70,8 @@ type entryJSON struct {
 	// One of these is set, unless the rule is unused.
 	rule      *rulefile.Rule
 	objective *rulefile.Objective
+	// former has ruleState.Former of the rule, or of each burn rule.
+	former [][]receivers.Former
 }
 
 // episodeJSON is an alert that is pending, firing or resolved.
@@ -95,8 +98,9 @@ type episodeJSON struct {
 	Mutes []string `json:"mutes,omitempty"`
 	// Erased is set if a deletion has removed its labels.
 	Erased bool `json:"erased,omitempty"`
-	// Outcome is set if it may not have recovered: its service, operation or peer had no more calls, or these could not be read.
-	Outcome string `json:"outcome,omitempty" enum:"vanished,unchecked"`
+	// Outcome is set if it may not have recovered: its service, operation or peer had no more calls, these could not be read,
+	// its rule was edited or removed, or spans were deleted.
+	Outcome string `json:"outcome,omitempty" enum:"vanished,unchecked,edited,removed,withdrawn"`
 	// Measured is set for an active alert of a stored rule that has no description of its own.
 	Measured *measuredJSON `json:"measured,omitempty"`
 	// Delivery says who has been told of a firing alert, if the user may know.
@@ -104,6 +108,7 @@ type episodeJSON struct {
 
 	offeredID string
 	isUnsent  bool
+	former    []receivers.Former
 }
 
 // measuredJSON is the latest value of an alert, with the condition that it meets.
@@ -155,9 +160,10 @@ func (v *view) addState(e *entryJSON, key string) {
 		state = "failing"
 	}
 	e.State = worse(e.State, state)
+	e.former = append(e.former, rs.Former)
 	for _, a := range rs.Alerts {
 		episode := a.episode(e.Name)
-		episode.Measured = measuredBy(e.Stored, a.Value)
+		episode.Measured, episode.former = measuredBy(e.Stored, a.Value), rs.Former
 		e.Alerts = append(e.Alerts, episode)
 		e.State = worse(e.State, a.state())
 	}

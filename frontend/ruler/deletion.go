@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/frontend/ruler/objective"
 	"github.com/clewtrace/clew/frontend/ruler/rulefile"
 	"github.com/clewtrace/clew/frontend/ruler/stored"
@@ -36,6 +37,8 @@ const (
 	// maxDeletions is how many applied deletions the state lists. Applying one again does no harm.
 	maxDeletions = 1000
 )
+
+var spansDeleted = doubt{outcome: receivers.Withdrawn, reason: "Spans were deleted, and its rule has not found it again."}
 
 // BeginPurge is a deletion.Place that starts what Purge waits for. It is done at once.
 func (r *Ruler) BeginPurge(ctx context.Context, id tenant.ID, d *deletion.Record) (bool, string, error) {
@@ -167,10 +170,15 @@ func (w *worker) applyDeletions(rules *tenantRules) {
 	used, owners := byIndicator(rules.Objectives), rules.byOwner()
 	maps.DeleteFunc(s.Ledgers, func(key string, _ *objective.Ledger) bool { return used[key] == nil && objective.NamesEnvironment(key) })
 	for key, old := range s.Rules {
-		_, exists := owners[ownerOf(key)]
-		if rs := *old; wholeTenant || !exists || !strings.HasPrefix(key, objectiveKeyPrefix) {
-			rs.Alerts, s.Rules[key] = unconfirmed(rs.Alerts), &rs
+		rs := *old
+		s.Rules[key] = &rs
+		if _, exists := owners[ownerOf(key)]; wholeTenant || !exists || !strings.HasPrefix(key, objectiveKeyPrefix) {
+			rs.Alerts = unconfirmed(rs.Alerts)
 			rs.Omission = "" // it may name a model
+		}
+		rs.Former = nil
+		for _, f := range old.Former { // the deletion may be of a service or an environment that only they still name
+			rs.Former = append(rs.Former, receivers.Former{Labels: f.Labels, Until: f.Until})
 		}
 	}
 	var history []pastAlert
@@ -229,7 +237,7 @@ func (w *worker) dropUnconfirmed() {
 		rs := *old
 		rs.Alerts, s.Rules[key] = slices.DeleteFunc(slices.Clone(old.Alerts), isUnconfirmed), &rs
 		w.alertBytes -= bytesOf(old.Alerts) - bytesOf(rs.Alerts)
-		w.resolve(key, slices.DeleteFunc(slices.Clone(old.Alerts), func(a alert) bool { return !a.Unconfirmed || !a.firing() }))
+		w.end(key, slices.DeleteFunc(slices.Clone(old.Alerts), func(a alert) bool { return !a.Unconfirmed }), spansDeleted)
 		signal(w.urgent)
 	}
 }

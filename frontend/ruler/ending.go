@@ -3,7 +3,6 @@ package ruler
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -76,6 +75,9 @@ func (s *subject) setTimes(g *rulefile.Group, at time.Time, window time.Duration
 func applyDoubts(doubts map[string]doubt, active, resolved []alert) (_, ended []alert) {
 	for _, a := range resolved {
 		d := doubts[a.id()]
+		if a.Edited {
+			d = ruleEdited
+		}
 		if d.isEarly {
 			active = append(active, a)
 			continue
@@ -91,17 +93,9 @@ func applyDoubts(doubts map[string]doubt, active, resolved []alert) (_, ended []
 
 // endWith gives a resolved alert the outcome of a doubt, if there is one.
 func (a *alert) endWith(d doubt) {
-	if d.outcome == "" {
-		return
+	if d.outcome != "" {
+		a.Annotations = receivers.WithOutcome(a.Annotations, d.outcome, d.reason)
 	}
-	annotations := map[string]string{}
-	maps.Copy(annotations, a.Annotations)
-	annotations[receivers.OutcomeAnnotation] = d.outcome
-	annotations["summary"] = d.reason
-	if summary := strings.TrimRight(a.Annotations["summary"], ". \n"); summary != "" {
-		annotations["summary"] = summary + ". " + d.reason
-	}
-	a.Annotations = annotations
 }
 
 func (w *worker) alertsOfKey(key string) []alert {

@@ -59,7 +59,7 @@ func (w *worker) toOffer(s *state) (out []notify.Alert) {
 				continue
 			}
 			sent := w.offered(&a)
-			sent.Lapsed = rs.Lapsed
+			sent.Lapsed, sent.Former = rs.Lapsed, rs.Former
 			if rs.Error != "" {
 				sent.Annotations = map[string]string{"not_evaluated": rs.Error}
 				maps.Copy(sent.Annotations, a.Annotations)
@@ -84,6 +84,7 @@ func (w *worker) offered(a *alert) notify.Alert {
 	out.ID = a.offeredID()
 	out.Annotations = a.Annotations
 	out.URLs = a.URLs
+	out.Former = a.Former
 	out.StartsAt = a.firedAt()
 	out.EndsAt = a.ResolvedAt
 	out.GeneratorURL = a.Link
@@ -115,7 +116,7 @@ func (r *Ruler) addReceivers(ctx context.Context, id tenant.ID, entries []*entry
 		for i := range e.Alerts {
 			a := &e.Alerts[i]
 			routed := r.routed(id, a.Labels, a.Search)
-			routed.ID = a.offeredID
+			routed.ID, routed.Former = a.offeredID, a.former
 			a.Mutes = routed.MutesAmong(mutes)
 			if a.State == "firing" && !a.isUnsent {
 				a.Delivery = deliveries().Of(sourceName, &routed)
@@ -124,6 +125,9 @@ func (r *Ruler) addReceivers(ctx context.Context, id tenant.ID, entries []*entry
 		}
 		var next []notify.Alert
 		e.Routing, next = r.routingOf(ctx, id, e.rule, e.objective)
+		for i := range next {
+			next[i].Former = e.former[i]
+		}
 		if len(selected) == 0 {
 			selected = next
 		}

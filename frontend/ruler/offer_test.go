@@ -36,11 +36,11 @@ func (h *webhook) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, errors.New("away")
 	}
 	var m struct {
-		Status       string
-		CommonLabels map[string]string
+		Status                          string
+		CommonLabels, CommonAnnotations map[string]string
 	}
 	err := json.NewDecoder(r.Body).Decode(&m)
-	h.got = append(h.got, m.Status+" "+m.CommonLabels["alertname"])
+	h.got = append(h.got, strings.TrimSpace(m.Status+" "+m.CommonLabels["alertname"]+" "+m.CommonAnnotations["outcome"]))
 	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, err
 }
 
@@ -151,7 +151,7 @@ func TestRuleFiresTwiceAtOneEvaluationTime(t *testing.T) {
 		l.start(nil)
 		l.wantMessages(time.Minute, "firing Always")
 		l.write("a.yaml", "groups: []")
-		l.wantMessages(time.Minute, "resolved Always")
+		l.wantMessages(time.Minute, "resolved Always removed")
 		l.write("a.yaml", alwaysRule)
 		l.wantMessages(time.Minute, "firing Always")
 	})
@@ -168,7 +168,7 @@ func TestLastRuleIsRemovedWhileClewAndTheReceiverAreDown(t *testing.T) {
 		l.start(nil)
 		l.wantMessages(time.Hour, "")
 		l.webhook.setAway(false)
-		l.wantMessages(2*time.Minute, "resolved Always")
+		l.wantMessages(2*time.Minute, "resolved Always removed")
 	})
 }
 

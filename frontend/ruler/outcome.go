@@ -153,6 +153,9 @@ func (w *worker) resolve(key string, alerts []alert) {
 	list := w.state.Resolved
 	for _, a := range alerts {
 		a.ResolvedAt = time.Now() // the evaluation time may be long ago
+		if a.Labels[model.AlertNameLabel] != notEvaluated {
+			a.Former = w.state.rule(key).Former
+		}
 		list = append(list, a)
 	}
 	var size int64

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/frontend/ruler/late"
 	"github.com/clewtrace/clew/frontend/ruler/objective"
 	"github.com/clewtrace/clew/internal/cluster/duty"
@@ -72,6 +73,9 @@ type ruleState struct {
 	Lapsed bool
 	// Failing is the alert about the rule itself, while it has an Error.
 	Failing []alert
+	// Definition is that of an alerting rule, and Former has what mutes saw of it before its edits. 0.6.0 drops both.
+	Definition *definition        `cbor:",omitempty"`
+	Former     []receivers.Former `cbor:",omitempty"`
 }
 
 func newState() *state {

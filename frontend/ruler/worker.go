@@ -210,19 +210,9 @@ func (w *worker) snapshot() *state {
 	return w.state.clone()
 }
 
-// keepOnly removes the state of rules that no longer exist, and resolves their alerts.
+// keepOnly adapts the state to a set of rules.
 func (w *worker) keepOnly(rules *tenantRules, watched map[string]*watchedRule) {
-	keys, of := map[string]bool{}, w.o.Limits.Of(w.id)
-	for _, g := range rules.Groups {
-		for _, rule := range g.Rules {
-			keys[rule.Key] = true
-		}
-	}
-	for _, o := range rules.Objectives {
-		for _, b := range burnRules(o) {
-			keys[b.key()] = true
-		}
-	}
+	definitions, of := w.definitionsOf(rules), w.o.Limits.Of(w.id)
 	w.stateMu.Lock()
 	defer w.stateMu.Unlock()
 	for key, r := range w.state.Late {
@@ -233,15 +223,7 @@ func (w *worker) keepOnly(rules *tenantRules, watched map[string]*watchedRule) {
 	if len(watched) == 0 {
 		w.state.Tally = nil
 	}
-	w.alertBytes = 0
-	for key, rs := range w.state.Rules {
-		if keys[key] {
-			w.alertBytes += bytesOf(rs.Alerts)
-			continue
-		}
-		w.resolve(key, slices.DeleteFunc(slices.Concat(rs.Alerts, rs.Failing), func(a alert) bool { return !a.firing() }))
-		delete(w.state.Rules, key)
-	}
+	w.followEdits(definitions)
 	signal(w.urgent)
 }
 

@@ -37,10 +37,13 @@ const FalseAlarmAnnotation = "false_alarm"
 // than Worsened and Dismissed.
 const OutcomeAnnotation, Worsened, Dismissed = "outcome", "worsened", "dismissed"
 
-// The outcomes of a rule's alert: its service or operation has no more calls, or these could not be read.
+// The outcomes of a rule's alert.
 const (
-	Vanished  = "vanished"
-	Unchecked = "unchecked"
+	Vanished  = "vanished"  // its service or operation has no more calls
+	Unchecked = "unchecked" // its calls could not be read
+	Edited    = "edited"    // its rule was changed or renamed
+	Removed   = "removed"   // its rule is gone
+	Withdrawn = "withdrawn" // its source has lost it. An incident has this outcome for more reasons
 )
 
 // Warnings describes what is valid, but may be a slip.
@@ -104,6 +107,33 @@ type Details struct {
 	// Affected is set if the alert concerns several services alike, as that of a bad node does.
 	Affected []Affected `json:"affected,omitempty"`
 	Verbatim Verbatim   `json:"verbatim,omitzero"`
+	// Former is only for mutes, and is never sent.
+	Former []Former `json:"former,omitempty"`
+}
+
+// Former is what mutes saw of a rule before it was edited. The ruler stores it as CBOR.
+type Former struct {
+	// Labels has those that name the rule, and perhaps its severity.
+	Labels map[string]string `json:"labels"`
+	// Service, ServiceNamespace and Environment are those that the rule selected.
+	Service          string `json:"service,omitempty"`
+	ServiceNamespace string `json:"serviceNamespace,omitempty"`
+	Environment      string `json:"environment,omitempty"`
+	// Until is the time of the edit, in Unix milliseconds.
+	Until int64 `json:"until,omitempty"`
+}
+
+// Before returns an alert as it was before an edit of its rule. One that names a service or an environment keeps it,
+// because the mute of one must not hide the problem of another.
+func (d Details) Before(f Former) *Details {
+	d.Labels = maps.Clone(d.Labels)
+	maps.Copy(d.Labels, f.Labels)
+	if service := d.mainService(); service == "" || service == f.Service {
+		d.Service = f.Service
+		d.ServiceNamespace = cmp.Or(d.ServiceNamespace, f.ServiceNamespace)
+	}
+	d.Environment = cmp.Or(d.Environment, f.Environment)
+	return &d
 }
 
 // Affected says how an alert differs for one of its services.
@@ -223,10 +253,22 @@ func anyMeets(values []string, condition string) bool {
 func (d *Details) Outcome() string {
 	outcome := d.Annotations[OutcomeAnnotation]
 	isOfIncident := d.Labels[NameLabel] == IncidentAlert || d.Labels[NameLabel] == DeletedAlert
-	if isOfIncident || outcome == Vanished || outcome == Unchecked {
+	if isOfIncident || slices.Contains([]string{Vanished, Unchecked, Edited, Removed, Withdrawn}, outcome) {
 		return outcome
 	}
 	return ""
+}
+
+// WithOutcome returns a copy of some annotations for an alert that ends without a recovery. reason is a sentence.
+func WithOutcome(annotations map[string]string, outcome, reason string) map[string]string {
+	out := map[string]string{}
+	maps.Copy(out, annotations)
+	out[OutcomeAnnotation] = outcome
+	out["summary"] = reason
+	if summary := strings.TrimRight(annotations["summary"], ". \n"); summary != "" {
+		out["summary"] = summary + ". " + reason
+	}
+	return out
 }
 
 func (d *Details) environment() string { return cmp.Or(d.Labels[environmentLabel], d.Environment) }

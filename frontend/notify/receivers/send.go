@@ -89,12 +89,14 @@ type Failure struct {
 	Refused bool
 	// Pause is how long the receiver should get no other message.
 	Pause time.Duration
+	// unsent is set if no connection came about.
+	unsent bool
 }
 
 func (f *Failure) Error() string { return f.Reason }
 
-// MayHaveArrived reports whether the receiver has not clearly turned the message down.
-func (f *Failure) MayHaveArrived() bool { return !f.Refused && f.Pause == 0 }
+// MayHaveArrived reports whether the receiver was reached, and has not clearly turned the message down.
+func (f *Failure) MayHaveArrived() bool { return !f.unsent && !f.Refused && f.Pause == 0 }
 
 // Send masks a message and posts it once, and returns nil if the receiver has accepted it.
 func (r *Receiver) Send(ctx context.Context, transport http.RoundTripper, m *Message) *Failure {
@@ -118,7 +120,7 @@ func (r *Receiver) Send(ctx context.Context, transport http.RoundTripper, m *Mes
 	client := http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	res, err := client.Do(req)
 	if err != nil {
-		return &Failure{Reason: networkReason(err)}
+		return networkFailure(err)
 	}
 	defer res.Body.Close()
 	answer, _ := io.ReadAll(io.LimitReader(res.Body, 4<<10)) // the status is enough without a body
@@ -151,19 +153,20 @@ func failureOf(res *http.Response) *Failure {
 	return f
 }
 
-// networkReason describes an error without its text, which has the URL or its host.
-func networkReason(err error) string {
+// networkFailure describes an error without its text, which has the URL or its host.
+func networkFailure(err error) *Failure {
 	switch {
 	case errors.As(err, new(*net.DNSError)):
-		return "its host name cannot be resolved"
+		return &Failure{Reason: "its host name cannot be resolved", unsent: true}
 	case errors.Is(err, context.DeadlineExceeded):
-		return "it did not answer within " + Timeout.String()
+		return &Failure{Reason: "it did not answer within " + Timeout.String()}
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "the connection was refused"
+		return &Failure{Reason: "the connection was refused", unsent: true}
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return "its certificate is not trusted, has expired, or is for another name"
+		return &Failure{Reason: "its certificate is not trusted, has expired, or is for another name", unsent: true}
 	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):
-		return "its URL begins with https://, but it does not use TLS"
+		return &Failure{Reason: "its URL begins with https://, but it does not use TLS", unsent: true}
 	}
-	return "the connection failed"
+	op, ok := errors.AsType[*net.OpError](err)
+	return &Failure{Reason: "the connection failed", unsent: ok && op.Op == "dial"}
 }
