@@ -34,7 +34,7 @@ const (
 	Displaced Outcome = "displaced"         // a worse incident took its place at the limit on open incidents
 	Expired   Outcome = "expired"           // the change has become the baseline, its spans could not be read for an hour, or its calls seem to have moved
 	Merged    Outcome = "merged"            // its service still suffers, from another incident
-	Withdrawn Outcome = "withdrawn"         // the missing spans have arrived, notifications were turned off, or its spans were deleted
+	Withdrawn Outcome = receivers.Withdrawn // the missing spans have arrived, notifications were turned off, or its spans were deleted
 )
 
 // explanations has what the summary of a resolved alert adds for each outcome.
@@ -144,6 +144,7 @@ func (r *record) openAlert(now time.Time) {
 	r.AlertNumber = max(r.AlertNumber+1, now.Unix())
 	r.Labels = r.labels()
 	r.AlertEnd = 0
+	r.note(Event{At: now.UnixMilli(), Kind: Raised, Severity: r.alertSeverity()})
 	if succeeds {
 		r.Earlier[len(r.Earlier)-1].Next = r.alertID()
 	} else {

@@ -144,6 +144,8 @@ type Incident struct {
 	AlertEnd int64 `json:"alertEnd,omitempty"`
 	// SentTo has the receivers that have accepted one of its alerts. Namespace-restricted users do not get it.
 	SentTo []string `json:"sentTo,omitempty"`
+	// Events are in the order in which Clew noticed them. Namespace-restricted users get none of receivers or mutes.
+	Events []Event `json:"events,omitempty"`
 	// Firing is set while its alert fires, and Delivery then says how far that has come, if the user may know. They are
 	// only set in answers.
 	Firing   bool             `json:"firing,omitempty"`

@@ -102,8 +102,12 @@ func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tena
 			}
 			listed.Firing = r.isFiring()
 			if listed.Firing {
-				listed.Delivery = deliveries().Of(dutyName, k.firingAlert(id, r, r.standIns))
-				listed.SentTo = withSent(listed.SentTo, listed.Delivery)
+				alert := k.firingAlert(id, r, r.standIns)
+				listed.Delivery = deliveries().Of(dutyName, alert)
+				listed.noteDeliveries(deliveries(), alert)
+			}
+			if r.isOpen() && q.ID != "" { // its page need not wait for the next round
+				listed.noteMutes(deliveries())
 			}
 			h.Incidents = append(h.Incidents, listed)
 		}
@@ -246,7 +250,7 @@ func (r *record) restrict(user *redact.Reader) bool {
 	if user == nil {
 		return true
 	}
-	r.SentTo = nil
+	r.hideReceivers()
 	hidden := hiddenFrom(user, r.Namespaces)
 	if slices.ContainsFunc(r.Finding.Affected.Named(), hiddenFrom(user, r.AffectedIn)) {
 		r.Finding = r.Finding.Copy()

@@ -42,24 +42,6 @@ func (w *worker) alertsOf(s *state, now time.Time) (alerts []Alert) {
 	return append(alerts, w.withdrawn(alerts, now)...)
 }
 
-// noteReceivers stores who has had the alerts that fire, because the outbox forgets that with their resolution.
-func (w *worker) noteReceivers(ctx context.Context, s *state) {
-	deliveries := w.deliveriesOf(ctx, w.id)
-	for _, r := range s.Incidents {
-		if r.isFiring() {
-			r.SentTo = withSent(r.SentTo, deliveries().Of(dutyName, w.firingAlert(w.id, r, s.standInsOf(r))))
-		}
-	}
-}
-
-// withSent adds the receivers that have accepted an alert to some names. d may be nil.
-func withSent(names []string, d *notify.Delivery) []string {
-	if d == nil {
-		return names
-	}
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(names, d.Sent))))
-}
-
 // deliveriesOf returns a function that reads the outbox of a tenant once.
 func (k *Keeper) deliveriesOf(ctx context.Context, id tenant.ID) func() *notify.Deliveries {
 	return sync.OnceValue(func() *notify.Deliveries { return k.o.Notifier.Deliveries(ctx, id) })

@@ -40,6 +40,8 @@ type record struct {
 	AlertShared bool `json:"alertShared,omitempty"`
 	// Earlier has the recently resolved alerts before the latest one.
 	Earlier []storedAlert `json:"earlier,omitempty"`
+	// Reached is the highest severity that Events knows of.
+	Reached findings.Severity `json:"reached,omitempty"`
 	// PagedWith is the ID of another incident of the same fault, whose alert has stood for both.
 	PagedWith string `json:"pagedWith,omitempty"`
 	// MergedInto is the ID of the incident that has taken this one in: that of a place, or any if this one was never told.

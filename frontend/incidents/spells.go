@@ -19,6 +19,7 @@ func (s *state) keepSpell(r *record) {
 	spell.Notified = 0
 	spell.Labels = nil
 	spell.Earlier = nil
+	spell.Events = nil
 	spell.Owners = nil
 	spell.Conditions = nil
 	s.Incidents = append(s.Incidents, &spell)

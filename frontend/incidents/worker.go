@@ -226,7 +226,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 		s.abandon(l)
 	}
 	w.applyReviews(ctx, s)
-	w.noteReceivers(ctx, s)
+	w.noteEvents(ctx, s)
 	s.notify(time.Now(), l, !w.unrouted)
 	s.expire(time.Now(), keep)
 	if err := w.save(ctx, s, before); err != nil {

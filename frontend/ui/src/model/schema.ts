@@ -2445,6 +2445,30 @@ export interface components {
              */
             start: number;
         };
+        /** @description `IncidentsEvent` is something that has happened to an incident between its start and its end. */
+        IncidentsEvent: {
+            /** Format: int64 */
+            at: number;
+            /** @description `by` has made the mute, to last until `until`. */
+            by?: string;
+            kind: components["schemas"]["IncidentsEventKind"];
+            /** @description `mute` is the ID of a mute. */
+            mute?: string;
+            /** @description `receiver` has accepted the alert. */
+            receiver?: string;
+            /** @description `severity` is the one to which the incident rose, or that of the alert. */
+            severity?: components["schemas"]["FindingsSeverity"];
+            /**
+             * Format: int64
+             * @description `by` has made the mute, to last until `until`.
+             */
+            until?: number;
+        };
+        /**
+         * @description `IncidentsEventKind` says what has happened.
+         * @enum {string}
+         */
+        IncidentsEventKind: "muted" | "raised" | "rose" | "sent" | "unmuted";
         /** @description `IncidentsHistory` lists the incidents that a query selects. */
         IncidentsHistory: {
             /**
@@ -2486,6 +2510,8 @@ export interface components {
             costlyCount?: boolean;
             /** @description `firing` is set while its alert fires, and `delivery` then says how far that has come, if the user may know. They are only set in answers. */
             delivery?: components["schemas"]["NotifyDelivery"];
+            /** @description `events` are in the order in which Clew noticed them. Namespace-restricted users get none of receivers or mutes. */
+            events?: components["schemas"]["IncidentsEvent"][];
             /** @description `finding` is the latest form of the incident, unless that was less severe than an earlier form. */
             finding: components["schemas"]["FindingsFinding"];
             /** @description `firing` is set while its alert fires, and `delivery` then says how far that has come, if the user may know. They are only set in answers. */
@@ -3372,10 +3398,10 @@ export interface components {
             /** @description `services` are the services that it is about, and `operation` their operation or span name, if known. `environment` is set if it is about only one. */
             operation?: string;
             /**
-             * @description `outcome` is set if it may not have recovered: its service, operation or peer had no more calls, or these could not be read.
+             * @description `outcome` is set if it may not have recovered: its service, operation or peer had no more calls, these could not be read, its rule was edited or removed, or spans were deleted.
              * @enum {string}
              */
-            outcome?: "vanished" | "unchecked";
+            outcome?: "vanished" | "unchecked" | "edited" | "removed" | "withdrawn";
             /** Format: int64 */
             resolvedAt?: number;
             /** @description `rule` is the name of its rule or SLO. */
@@ -4763,6 +4789,8 @@ export type GenaiKind = components['schemas']['GenaiKind'];
 export type GenaiTokens = components['schemas']['GenaiTokens'];
 export type GenaiUsage = components['schemas']['GenaiUsage'];
 export type GraphResponse = components['schemas']['GraphResponse'];
+export type IncidentsEvent = components['schemas']['IncidentsEvent'];
+export type IncidentsEventKind = components['schemas']['IncidentsEventKind'];
 export type IncidentsHistory = components['schemas']['IncidentsHistory'];
 export type IncidentsIncident = components['schemas']['IncidentsIncident'];
 export type IncidentsOutcome = components['schemas']['IncidentsOutcome'];

@@ -32,7 +32,9 @@ export function Firing({ list, omitted = 0 }: { list: Episode[]; omitted?: numbe
   );
 }
 
-const outcomeWords = { vanished: 'It had no more calls', unchecked: 'Its calls could not be read' };
+const outcomeWords = {
+  vanished: 'It had no more calls', unchecked: 'Its calls could not be read', edited: 'Its rule was changed', removed: 'Its rule was deleted', withdrawn: 'Spans were deleted',
+};
 
 /** The summary and labels of an alert. */
 export function EpisodeWords({ of }: { of: Episode }) {
