@@ -135,7 +135,7 @@ func TestNotificationsOverHTTP(t *testing.T) {
 		expect(403, "DELETE", "notifications/mutes/"+muteID, "", "Sec-Fetch-Site", "cross-site")
 		expect(400, "POST", "notifications/mutes?service=cart", mute)
 		expect(200, "DELETE", "rules/"+ruleID, "")
-		if got := s.await(t, 2); !strings.Contains(got, "Resolved: Quagga") || !strings.Contains(got, `"resolve"`) || !strings.Contains(got, `"resolved"`) {
+		if got := s.await(t, 2); !strings.Contains(got, "May not be over: Quagga. Its rule was deleted") || !strings.Contains(got, `"resolve"`) || !strings.Contains(got, `"resolved"`) {
 			t.Error(got)
 		}
 		expect(200, "DELETE", "notifications/mutes/"+muteID, "")

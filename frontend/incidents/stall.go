@@ -77,6 +77,10 @@ func (a *alarm) isOverdueSince(since time.Time) bool {
 func (a *alarm) offer(s *state, alerts []Alert) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if !s.isUnjudged && a.alert == nil && a.isOverdueSince(a.judged) { // the last owner may have sent it
+		a.alert = a.newAlert()
+		a.alert.Lapsed = true
+	}
 	if !s.isUnjudged && a.isFiring() {
 		a.resolve("Incident detection has resumed", "")
 	}

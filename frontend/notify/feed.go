@@ -43,7 +43,8 @@ type Alert struct {
 	Affected []receivers.Affected
 	// Former is that of receivers.Details.
 	Former []receivers.Former
-	// Lapsed is set if the source does not know whether the alert still fires. It is neither opened nor resolved.
+	// Lapsed is set if the source does not know whether the alert still fires, or was ever sent. It is not opened, and
+	// only with EndsAt is it resolved at the receivers that have had it.
 	Lapsed bool
 	// Successor is the ID of the alert that takes the place of a resolved one. Its opening is sent first.
 	Successor string

@@ -228,7 +228,7 @@ func (p *plan) withdraw(e *entry) {
 	p.end(e, p.now)
 	e.Outcome = receivers.Withdrawn
 	if e.Details != nil {
-		e.Details.Annotations = receivers.WithOutcome(e.Details.Annotations, e.Outcome, "Clew has lost track of this alert, and cannot tell whether it has recovered.")
+		e.Details.Annotations = e.Details.WithOutcome(e.Outcome, "Clew has lost track of this alert, and cannot tell whether it has recovered.")
 	}
 }
 

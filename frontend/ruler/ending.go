@@ -94,7 +94,7 @@ func applyDoubts(doubts map[string]doubt, active, resolved []alert) (_, ended []
 // endWith gives a resolved alert the outcome of a doubt, if there is one.
 func (a *alert) endWith(d doubt) {
 	if d.outcome != "" {
-		a.Annotations = receivers.WithOutcome(a.Annotations, d.outcome, d.reason)
+		a.Annotations = (&receivers.Details{Labels: a.Labels, Annotations: a.Annotations}).WithOutcome(d.outcome, d.reason)
 	}
 }
 

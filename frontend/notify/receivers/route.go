@@ -259,13 +259,13 @@ func (d *Details) Outcome() string {
 	return ""
 }
 
-// WithOutcome returns a copy of some annotations for an alert that ends without a recovery. reason is a sentence.
-func WithOutcome(annotations map[string]string, outcome, reason string) map[string]string {
+// WithOutcome returns a copy of the annotations for an alert that ends without a recovery. reason is a sentence.
+func (d *Details) WithOutcome(outcome, reason string) map[string]string {
 	out := map[string]string{}
-	maps.Copy(out, annotations)
+	maps.Copy(out, d.Annotations)
 	out[OutcomeAnnotation] = outcome
 	out["summary"] = reason
-	if summary := strings.TrimRight(annotations["summary"], ". \n"); summary != "" {
+	if summary := strings.TrimRight(cmp.Or(d.Annotations["summary"], d.Labels[NameLabel]), ". \n"); summary != "" {
 		out["summary"] = summary + ". " + reason
 	}
 	return out
