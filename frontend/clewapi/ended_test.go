@@ -44,7 +44,12 @@ func TestEndedTroubleHasItsTimes(t *testing.T) {
 		if second%30 == 0 {
 			mixed.took = 1100 * time.Millisecond
 		}
-		calls = append(calls, slow, mixed,
+		drifting := siteCall{second: second, service: "drifts", took: 5 * time.Millisecond}
+		if second >= 0 {
+			drifting.took = 9 * time.Millisecond
+		}
+		calls = append(calls, slow, mixed, drifting,
+			siteCall{second: second, service: "has always failed", status: spans.ErrorIf(second%6 == 0)},
 			siteCall{second: second, service: "failed", status: spans.ErrorIf(during)},
 			siteCall{second: second, service: "failed twice", status: spans.ErrorIf(during || second/60 == again && second%6 == 0)},
 			siteCall{second: second, service: "fails", status: spans.ErrorIf(lately)},
@@ -77,10 +82,16 @@ func TestEndedTroubleHasItsTimes(t *testing.T) {
 		{"was slow", servicemap.Slower, minutes, true},
 		{"was slow beside slower calls", servicemap.Slower, minutes, true},
 		{"fails", servicemap.Failing, minutes, false},
+		{"has always failed", servicemap.Failing, minutes, false},
 		{"fails again", servicemap.Failing, minutes, false},
 	} {
 		for page, h := range s.healthOnAllPages(c.service, c.minutes) {
 			expect(c.service+" as "+page, h, c.trouble, c.isOver)
+		}
+	}
+	for page, h := range s.healthOnAllPages("drifts", minutes) {
+		if len(h.Trouble) > 0 {
+			t.Errorf("drifts as %s: %v, although that is too little for an incident", page, h.Trouble)
 		}
 	}
 	twice := []servicemap.Ended{failed(from, to), failed(again, again+1)}

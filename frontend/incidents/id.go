@@ -46,11 +46,17 @@ func (s *state) rename(id string) {
 	least := sameStart
 	for _, r := range s.Incidents {
 		own, _ := sinceOf(r.ID)
-		if apart := own.Sub(since).Abs(); r.ID[idDigits/2:] == id[idDigits/2:] && apart <= least {
+		if apart := own.Sub(since).Abs(); r.ID[idDigits/2:] == id[idDigits/2:] && apart <= least && r.PartOf == "" {
 			best, least = r, apart
 		}
 	}
-	if best != nil {
-		best.ID, best.Finding.IncidentID = id, id
+	if best == nil {
+		return
 	}
+	for _, r := range s.Incidents {
+		if r.PartOf == best.ID {
+			r.PartOf = id
+		}
+	}
+	best.ID, best.Finding.IncidentID = id, id
 }

@@ -1,21 +1,34 @@
-// Package incidents keeps the findings of each tenant in the store, and hands their alerts to package notify. Frontends
-// run it.
+// Package incidents says what is broken, keeps that in the store, and hands its alerts to package notify. Frontends run it.
 //
-//	findings.Find ─► worker of the tenant's frontend ─► state ─► store ─► Findings and List, in any frontend
-//	detect.go        worker.go, track.go, match.go      state.go     │      read.go, list.go, count.go, coverage.go, erase.go
-//	together.go      limit.go, alerts.go, health.go, stall.go        └────► notify.Feed (notify.go)
-//	ranges.go        likeness.go, follow.go, returns.go, conditions.go, owners.go
+//	counts ─► conditions ─► findings ─► incidents ─► alerts
+//	                           ▲
+//	                         traces
+//
+// There is one word for each thing:
+//
+//   - A condition is one signal of one set of calls, from when counts open it until they end it. A minor one is a change in
+//     any calls. A paging one is lasting harm at an entry. The packages below conditions have the rules for both.
+//   - A finding is what one detection says of some conditions that belong together: their blame, their impact and their words.
+//     Package findings makes it with the help of traces, and keeps no state. The API returns it under that name.
+//   - An incident is those conditions over their whole life. It has an ID and an alert, and its words are those of its latest
+//     finding. machine.go says when it begins, grows, returns, splits, merges and ends. Read that first.
+//
+// The other files, by their job:
+//
+//	a round         worker.go detect.go together.go ranges.go observation.go idle.go health.go stall.go downtime.go
+//	the machine     machine.go assign.go faults.go revise.go spells.go conditions.go id.go limit.go places.go
+//	the history     state.go record.go coverage.go lacks.go retention.go erase.go reduce.go upgrade.go
+//	alerts          alerts.go notify.go labels.go owners.go review.go
+//	readers         read.go list.go count.go team.go suspects.go
+//
+// The history has what was found, and which spans were examined. Readers run the same detection and the same machine for
+// what it does not cover. Each round derives the alert that an incident should have. The ID and the labels of an alert are
+// saved before anything is sent, so whichever process owns the tenant sends the same alert. A higher severity needs other
+// labels, and so a successor. docs/findings.md describes the behaviour.
 //
 // The detection runs once for each view of the environments: census.go counts where services run, layout.go and
 // links.go find what has moved and what calls across, view.go and joined.go give each view its spans, and across.go
 // keeps one finding for each fault. temporary.go tells previews apart.
-//
-// The state is the record of what was found, and of which spans were examined. Readers run the same detection
-// only for what it does not cover.
-//
-// An incident is a finding followed over time. Each round derives the alert that it should have. The ID and the labels
-// of an alert are saved before anything is sent, so whichever process owns the tenant sends the same alert. A higher
-// severity needs other labels, and so a successor. docs/findings.md describes the behaviour.
 //
 // # Environments
 //
@@ -32,8 +45,7 @@
 //
 // An hour is a gap if it has gained many spans since it was examined. With multitenancy, incidents are recorded from a
 // minute after a tenant's first block is stored, and less often while it sends no spans. If a round runs out of time,
-// an incident keeps the cause that it had, and one without a cause is read up to three more times after its end. An
-// incident without an alert that turns out to be a part of another is removed.
+// an incident keeps the cause that it had, and one without a cause is read up to three more times after its end.
 package incidents
 
 import (

@@ -17,6 +17,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/analysis/conditions"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/notify"
@@ -217,6 +218,7 @@ func (l *lab) after(d time.Duration, want ...string) {
 func outage(service string, suffering ...string) findings.Finding {
 	return findings.Finding{ID: "errors " + service, Incident: "at " + service[:1], Severity: findings.Major, Kind: findings.Errors, Service: service, Operation: "GET /" + service,
 		Since: time.Now().Add(-time.Minute).UnixMilli(), Title: service + " fails", Summary: service + " fails for hunter2.", Message: "bad password hunter2", Suffering: suffering,
+		Minor:  []conditions.Minor{{Service: service, Operation: "GET /" + service}, {Service: service, Peer: "hunter2", IsSymptom: true}},
 		Causes: []findings.Cause{{Value: "hunter2"}}, Example: &findings.Example{TraceID: "hunter2"}, Now: 0.5, Series: findings.Series{Values: []*float64{nil, new(1.0 / 3)}}}
 }
 

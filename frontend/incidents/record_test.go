@@ -346,6 +346,34 @@ func TestReturnKeepsItsAlertAndItsCard(t *testing.T) {
 	})
 }
 
+func TestDetectionOnDemandGivesTheStoredIDs(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.send(visits{to: 65, faults: []fault{
+			{place: "s1", from: 30, to: 36, failing: 1, message: "timeout"}, {place: "s1", from: 40, to: 44, failing: 1, message: "timeout"},
+			{place: "db2", from: 50, to: 70, ms: 500},
+		}})
+		for m := 32.0; m <= 60; m += 2 {
+			s.roundAt(m)
+		}
+		idsOf := func(k *Keeper) (ids []string) {
+			found := s.ask(k, minute(0), time.Now())
+			s.expect(found, "db2 50..; s1 30..44")
+			for _, f := range found {
+				ids = append(ids, f.IncidentID)
+			}
+			return ids
+		}
+		stored := idsOf(s.Keeper)
+		if onDemand := idsOf(nil); !slices.Equal(onDemand, stored) {
+			t.Errorf("the IDs are %v, and on demand %v", stored, onDemand)
+		}
+		s.store(&state{})
+		if got := s.history(Query{ID: stored[1]}); len(got) != 1 || !got[0].OnDemand || minuteOf(got[0].Since) != 30 || minuteOf(got[0].Returned) != 40 {
+			t.Errorf("the ID of the fault that has returned gives %+v", got)
+		}
+	})
+}
+
 func TestRecordAndItsGaps(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		faults := []fault{{place: "s0", from: 30, to: 40, failing: 1, message: "early"}, {place: "db2", from: 170, to: 180, ms: 500}, {place: "s3", from: 201, to: 300, ms: 500}}
@@ -463,7 +491,7 @@ func TestIncidentsOfEarlierReleaseAreContinued(t *testing.T) {
 		old := s.stored()
 		old.Examined = coverage{}
 		for _, r := range old.Incidents {
-			r.Finding.Environment, r.Standing = "", nil
+			r.Finding.Environment, r.Standing, r.Minor = "", nil, nil
 		}
 		s.store(old)
 		s.expect(s.page(), "s0 25..30 production; s3 40.. production")

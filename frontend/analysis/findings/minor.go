@@ -24,8 +24,8 @@ func (g *group) minorConditions() (all []conditions.Minor) {
 }
 
 // MinorConditions returns at least one condition in which a finding arises, and one for each service that it names. Where
-// Minor has none, they cover all calls of the service and the whole time. So it is if only the entries show the finding,
-// if it has lost its details, or if release 0.6.0 has stored it.
+// Minor may lack some, they cover all calls of the service and the whole time. So it is if only the entries show the
+// finding, if it has too many or has lost its details, or if release 0.6.0 has stored it.
 func (f *Finding) MinorConditions() []conditions.Minor {
 	all := slices.Clone(f.Minor)
 	if len(all) == 0 {
@@ -33,7 +33,7 @@ func (f *Finding) MinorConditions() []conditions.Minor {
 		all = append(all, conditions.Minor{Subject: own, Kind: string(f.Kind), Since: f.Since, Until: f.Until})
 	}
 	for _, name := range f.Services() {
-		if !slices.ContainsFunc(all, func(c conditions.Minor) bool { return c.Service == name }) {
+		if len(f.Minor) == maxMinor || !slices.ContainsFunc(all, func(c conditions.Minor) bool { return c.Service == name }) {
 			all = append(all, conditions.Minor{Service: name, Kind: string(f.Kind), Since: f.Since, Until: f.Until, IsSymptom: true})
 		}
 	}
