@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/releasecheck"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
@@ -140,11 +139,7 @@ func (a *api) checkRequest(v url.Values, t tenant.ID) (req releasecheck.Request,
 	req = releasecheck.Request{
 		Service: traffic.Service{Name: get("service"), Namespace: v.Get(namespaceParam), Ambiguous: v.Has(namespaceParam)},
 		By:      cmp.Or(get("by"), semconv.ServiceVersion), K8sNamespace: get(k8sNamespaceParam),
-		Version: get("version"), Baseline: get("baseline"), Rules: a.fe.Traffic(t),
-	}
-	req.Incidents = func(ctx context.Context, r findings.Request) (*findings.Answer, error) {
-		r.Now = a.now()
-		return a.record.keeper().Findings(ctx, a.q, t, r)
+		Version: get("version"), Baseline: get("baseline"), Rules: a.fe.Traffic(t), Customers: a.fe.Customers(t),
 	}
 	req.MaxRange, req.MaxResults = a.fe.SearchLimits(t)
 	switch {

@@ -32,7 +32,7 @@ func (c *candidate) weight() float64 {
 // customerFirst moves a customer to the front of some candidates, if it has the affected calls of the path that leads.
 // The path then only says what that customer does. keys are further span attributes that name a customer.
 func customerFirst(all []candidate, keys []string) []candidate {
-	if len(all) == 0 || !isRoute(all[0].Attribute) && !slices.Contains(semconv.Target, KeyOf(all[0].Attribute)) {
+	if len(all) == 0 || !isPath(all[0].Attribute) {
 		return all
 	}
 	at := slices.IndexFunc(all, func(c candidate) bool {
@@ -43,6 +43,10 @@ func customerFirst(all []candidate, keys []string) []candidate {
 		return all
 	}
 	return slices.Concat(all[at:at+1], all[:at], all[at+1:])
+}
+
+func isPath(attribute string) bool {
+	return isRoute(attribute) || slices.Contains(semconv.Target, KeyOf(attribute))
 }
 
 func isRoute(attribute string) bool {

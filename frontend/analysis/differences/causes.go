@@ -49,12 +49,13 @@ type Cause struct {
 	// Flag is the key of a feature flag, whose variant is Value. Attribute is then "feature_flag." and that key. Condition
 	// selects the spans that record such an evaluation, and is empty if only log records do.
 	Flag string `json:"flag,omitempty"`
-	// Sampled is set for a flag. The fractions are those of a sample of so many calls, which have all evaluated it.
+	// Sampled is set for a flag, and for a customer whom another span of the trace names. The fractions are those of a
+	// sample of so many calls, which have all evaluated the flag or name a customer.
 	Sampled int `json:"sampled,omitempty"`
 	// Customers is set if the cause is so many customers. Their names are personal data, so Value has only their number,
 	// and Values and Condition are empty.
 	Customers int `json:"customers,omitempty"`
-	// Call is an affected call that has the variant of Flag.
+	// Call is set if Condition selects other spans of the traces than the calls. It is an affected call with the cause.
 	Call Call `json:"-"`
 }
 
@@ -106,6 +107,10 @@ type Query struct {
 	Customers []string
 	// IsGradual is set if the problem has grown slowly, as a leak does.
 	IsGradual bool
+	// Step is by how much Since may be too late.
+	Step time.Duration
+	// InDependency is set if the problem arises in a dependency, and HitsOthers if its other callers have it too.
+	InDependency, HitsOthers bool
 	// Weighted is set if the traffic is sampled.
 	Weighted bool
 }
@@ -180,6 +185,12 @@ func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
 	if !ok && err == nil {
 		first, ok, err = s.frequentValues(ctx)
 	}
+	if (!ok || isPath(first.Attribute)) && err == nil {
+		var customer []Cause
+		if customer, err = s.customerOfTraces(ctx, first); customer != nil {
+			return customer, err
+		}
+	}
 	if !ok && err == nil && partStandsOut {
 		return []Cause{part}, nil
 	}
@@ -236,7 +247,7 @@ type check func(context.Context, *candidate) (bool, error)
 
 // firstOwn returns the first candidate that does not merely accompany the problem.
 func (s *causeSearch) firstOwn(ctx context.Context, candidates []candidate) (Cause, bool, error) {
-	return s.firstValid(ctx, candidates, s.marksKind, s.sizesFailure, s.splitsAtDuration, s.drifts, s.wasAlwaysBad, s.wasAlwaysSlower, s.cameLater)
+	return s.firstValid(ctx, candidates, s.marksKind, s.sizesFailure, s.splitsAtDuration, s.drifts, s.wasAlwaysBad, s.wasAlwaysSlower, s.cameLater, s.ranWell)
 }
 
 // firstValid returns the first candidate that is no timer, and that no check rules out.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/analysis/course"
 	"github.com/clewtrace/clew/frontend/analysis/significance"
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 
@@ -53,6 +53,9 @@ func (s *causeSearch) changed(ctx context.Context) ([]Cause, *Differences, error
 // complete, the release no longer sets the affected calls apart from the others.
 func (s *causeSearch) withRelease(ctx context.Context, first Cause) ([]Cause, error) {
 	if first.Flag != "" || strings.HasPrefix(first.Attribute, "resource.") { // it names a change or a place itself
+		return []Cause{first}, nil
+	}
+	if s.isOneCustomer(first) { // its own data explains that better
 		return []Cause{first}, nil
 	}
 	if s.earlier().End+uint64(maxReleaseLead) < s.onset() {
@@ -135,7 +138,7 @@ func (s *causeSearch) changedSinceEarlier(ctx context.Context) ([]Cause, *Differ
 	if err != nil {
 		return nil, d, err
 	}
-	first, ok, err := s.firstValid(ctx, asChanges(append(found, flags...)), s.sizesFailure, s.cameLater)
+	first, ok, err := s.firstValid(ctx, asChanges(append(found, flags...)), s.sizesFailure, s.cameLater, s.ranWell)
 	if !ok {
 		return nil, d, err
 	}
@@ -152,6 +155,41 @@ func (s *causeSearch) hasNewRelease() bool {
 		}
 	}
 	return false
+}
+
+// ranWell reports whether a candidate is a release that the problem did not begin with, and that no other release does
+// better than at the same time.
+func (s *causeSearch) ranWell(ctx context.Context, c *candidate) (bool, error) {
+	if !isRelease(c.Attribute) || !c.Changed && !s.InDependency {
+		return false, nil
+	}
+	k := course.NewClock(storage.TimeRange{Start: s.earlier().Start, End: s.beginning().End}, course.Tick)
+	var counts [3][]float64
+	for i, calls := range []string{c.Condition, c.Condition + " && " + s.selection(), "!(" + c.Condition + ")"} {
+		var err error
+		if counts[i], err = s.reader().Read(ctx, "{ "+s.Calls+" && "+calls+" }", "count_over_time()", k); err != nil {
+			return false, err
+		}
+	}
+	with := make(course.Course, len(counts[0]))
+	for i, bad := range counts[1] {
+		with[i] = course.Count{Calls: max(counts[0][i], bad), Bad: bad}
+	}
+	calm := course.Count{Calls: sum(counts[0]), Bad: s.Usual * sum(counts[0])}
+	t, released := with.Worst(calm), k.Time(with.First())
+	isSoon := s.onset() <= released+uint64(course.Soon+s.Step)
+	switch {
+	case !c.Changed && sum(counts[2][t.From:t.To]) >= minCallsOfKind:
+		return false, nil
+	case s.HitsOthers:
+		return true, nil
+	case isSoon && (!s.InDependency || s.IsGradual || s.Bad == ""):
+		return false, nil
+	case s.Bad != "" && t.Calls > 0 && k.BeganLater(with, t, calm) < t.Doubtful():
+		return false, nil
+	}
+	grows, err := s.reader().Grows(ctx, "{ "+s.Calls+" && "+c.Condition+" }", storage.TimeRange{Start: released, End: s.onset()})
+	return !grows, err
 }
 
 // cameLater reports whether a candidate is a change, and the calls without it were bad before it was made.
@@ -209,25 +247,11 @@ func (s *causeSearch) beganWithout(ctx context.Context, condition string) (bool,
 
 // countByTick counts the stored calls that match a condition in each changeTick of a time range.
 func (q *Query) countByTick(ctx context.Context, calls string, r storage.TimeRange) ([]float64, error) {
-	query, err := traceql.Parse("{ " + calls + " } | count_over_time()")
-	if err != nil || r.End <= r.Start {
-		return nil, err
-	}
-	a, err := q.Source.QueryMetrics(ctx, q.Tenant, &traceql.MetricsRequest{Query: query, Start: r.Start, End: r.End, Step: uint64(changeTick)})
-	if err != nil {
-		return nil, err
-	}
-	q.OnRead(&a.Completeness.Completeness)
-	counts := make([]float64, (r.End-r.Start-1)/uint64(changeTick)+1)
-	for _, series := range a.Series {
-		for _, p := range series.Points {
-			end := time.UnixMilli(p.Time).Sub(time.Unix(0, int64(r.Start))) // a point has the time at which its step ends
-			if end > 0 {
-				counts[min(int((end-1)/changeTick), len(counts)-1)] += p.Value
-			}
-		}
-	}
-	return counts, nil
+	return q.reader().Read(ctx, "{ "+calls+" }", "count_over_time()", course.NewClock(r, changeTick))
+}
+
+func (q *Query) reader() course.Reader {
+	return course.Reader{Source: q.Source, Tenant: q.Tenant, OnRead: q.OnRead}
 }
 
 func sum(numbers []float64) (all float64) {

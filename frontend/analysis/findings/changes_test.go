@@ -132,14 +132,59 @@ func TestOnlyAChangeThatCameFirstIsACause(t *testing.T) {
 	}
 }
 
-func TestALeakHasOnlyAnEarlierReleaseAsItsCause(t *testing.T) {
-	for release, want := range map[int]string{-70: "[resource.service.version=2]", -15: "[]"} {
-		w := seededWorld(t).run(125, 20, func(m, _ int) *step {
-			return server("pay", 50+12*float64(max(m+40, 0))).released("service.version", pick(m >= release, "2", "1"))
-		})
-		if found := w.find(true); causesIn(found) != want || found[0].Kind != Creep {
-			t.Errorf("release at %d: got %s, want %s", release, causesIn(found), want)
+// The leak begins at minute -40.
+func TestALeakHasOnlyTheReleaseThatItGrewFromAsItsCause(t *testing.T) {
+	for _, growth := range []float64{3, 12} {
+		for release, want := range map[int]string{-65: "[]", -40: "[resource.service.version=2]", -15: "[]"} {
+			w := seededWorld(t).run(125, 20, func(m, _ int) *step {
+				return server("pay", 50+growth*float64(max(m+40, 0))).released("service.version", pick(m >= release, "2", "1"))
+			})
+			if found := w.find(true); causesIn(found) != want {
+				t.Errorf("%v ms a minute, release at %d: got %s, want %s", growth, release, causesIn(found), want)
+			}
 		}
+	}
+}
+
+// Version 2 replaces version 1 at minute -6, unless a case says otherwise.
+func TestAReleaseIsACauseOnlyOnEvidence(t *testing.T) {
+	const ofVersion = "[resource.service.version=2]"
+	refused := func(fails bool) *step { return query(3).failing(fails, "refused") }
+	ofCustomer := func(fails bool, i int) *step {
+		isAcme := i%4 == 0
+		handler := &step{name: "handle", kind: ptrace.SpanKindInternal, ms: 2, version: "2"}
+		return handler.with("tenant.id", pick(isAcme, "acme", fmt.Sprint("t", i))).failing(fails && isAcme, "no currency")
+	}
+	for name, c := range map[string]struct {
+		want    string
+		request func(m, i int) *step
+	}{
+		"a bad query":            {ofVersion, func(m, i int) *step { return inVersion(m >= -6, refused(m >= -6 && i%3 == 0)) }},
+		"an outage soon after":   {"[]", func(m, i int) *step { return inVersion(m >= -6, refused(m >= -5 && i%3 == 0)) }},
+		"one in the same minute": {"[]", func(m, i int) *step { return inVersion(m*40+i >= -230, refused(m*40+i >= -208)) }},
+		"an outage that others have too": {"[]", func(m, i int) *step {
+			if i%4 == 1 {
+				return server("stock", 5, refused(m >= -6 && i%8 == 1)).passing()
+			}
+			return inVersion(m >= -6, refused(m >= -6 && i%2 == 0))
+		}},
+		"a bug that shows soon": {ofVersion, func(m, i int) *step { return inVersion(m >= -6).failing(m >= -5 && i%3 == 0, "bug") }},
+		"one customer's data":   {"[span.tenant.id=acme]", func(m, i int) *step { return inVersion(m >= -6, ofCustomer(m >= -5, i)) }},
+		"a customer on the request's span": {"[span.tenant.id=acme]", func(m, i int) *step {
+			return inVersion(m >= -6).with("tenant.id", pick(i%4 == 0, "acme", fmt.Sprint("t", i))).failing(m >= -5 && i%4 == 0, "no currency")
+		}},
+		"a bug that hits all customers": {ofVersion, func(m, i int) *step {
+			return inVersion(m >= -6, ofCustomer(false, i)).failing(m >= -6 && i%3 == 0, "bug")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := seededWorld(t)
+			w.isEven, w.paging.Customers = true, []string{"tenant.id"}
+			if got := causesIn(w.run(25, 40, c.request).find(true)); got != c.want {
+				t.Errorf("got %s, want %s", got, c.want)
+			}
+		})
 	}
 }
 

@@ -141,7 +141,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		return err
 	}
 	calls, failure := lead.calls(), ""
-	hasCondition := len(causes) > 0 && causes[0].Flag == ""
+	hasCondition := len(causes) > 0 && causes[0].Sampled == 0
 	if hasCondition {
 		calls += " && " + causes[0].Condition
 	}
@@ -202,7 +202,12 @@ func (f *finder) causeQuery(g *ranked, during period) *differences.Query {
 		Since: g.line.time(g.since()), During: storage.TimeRange{Start: during.from, End: during.to},
 		Usual: lead.usual.Share(lead.test), Weighted: lead.during.Estimated() || lead.usual.Estimated(),
 		Service: lead.service.Name, Customers: f.request.Paging.Customers, IsGradual: lead.as == Creep,
+		Step: time.Duration(g.line.step-1) * time.Minute, InDependency: lead.dependency.Name != "" && !lead.blamesCaller(),
 	}
+	// A release can slow a dependency down for everybody, but it cannot make the calls of others fail.
+	q.HitsOthers = q.InDependency && lead.what() == Errors && slices.ContainsFunc(g.episodes(), func(e *linked) bool {
+		return e.what() == Errors && e.isInPlaceOf(lead) && e.dependency == lead.dependency && e.service != lead.service
+	})
 	calm := g.beforehand()
 	q.Calm = storage.TimeRange{Start: calm.from, End: calm.to}
 	if lead.part != (parts.Part{}) {

@@ -88,6 +88,9 @@ func (f *Finding) causeSentences() (sentences []string) {
 		if c.Minutes > 0 {
 			sample = fmt.Sprintf(", in a sample of %d minutes", c.Minutes)
 		}
+		if c.Sampled > 0 {
+			sample = fmt.Sprintf(", in a sample of %d calls", c.Sampled)
+		}
 		if c.Flag != "" {
 			const sentence = "The feature flag %q is %q for %s of %s, and for %s of %s, in a sample of %d calls that evaluated it."
 			sentences = append(sentences, fmt.Sprintf(sentence, c.Flag, c.Value, words.Percent(c.Affected), calls, words.Percent(c.Others), others, c.Sampled))

@@ -137,6 +137,7 @@ func (c *check) addExceptions(ctx context.Context, all *comparison, found []*new
 	for i := 0; i < min(len(found), maxSearched) && named < maxNamed; i++ {
 		e := found[i]
 		r := Reason{Of: "exceptions", Query: c.place.inEnvironment(c.outsideProbes(e.condition()))}
+		r.symptom = c.besideRequests(r.Query)
 		traces, err := c.findExamples(ctx, &r, c.now.longestCalm(c.now.measured))
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/frontend/analysis/course"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/plural"
@@ -140,7 +141,7 @@ func (c *check) judgeJobs(ctx context.Context) error {
 	var reasons []Reason
 	for _, name := range slices.Sorted(maps.Keys(jobs)) {
 		if verdict := jobs[name].judgePause(run, c.warmUp()); verdict != Pass && name != rollups.OtherOperations {
-			reasons = append(reasons, c.describePause(jobs, name, version, verdict, isAlone))
+			reasons = append(reasons, c.describePause(jobs, name, version, run.from, verdict, isAlone))
 		}
 	}
 	if len(reasons) == 0 && !isAlone && !hasFailure(c.out.Reasons) {
@@ -155,8 +156,9 @@ func (c *check) reasonForJob(name string, verdict Verdict) Reason {
 	return Reason{Verdict: verdict, Of: "calls", Operation: name, Query: c.place.inEnvironment(query)}
 }
 
-// describePause returns the reason for a job that is overdue. isAlone says that no other version runs.
-func (c *check) describePause(jobs map[string]*job, name, version string, verdict Verdict, isAlone bool) Reason {
+// describePause returns the reason for a job that is overdue in a version, which began in a minute. isAlone says that no
+// other version runs.
+func (c *check) describePause(jobs map[string]*job, name, version string, began rollups.Minute, verdict Verdict, isAlone bool) Reason {
 	j := jobs[name]
 	last := j.runs[len(j.runs)-1]
 	r := c.reasonForJob(name, verdict)
@@ -169,6 +171,10 @@ func (c *check) describePause(jobs map[string]*job, name, version string, verdic
 	case verdict != Fail:
 		r.Text += " It may only be late."
 	case j.byVersion[version][last] > 0:
+		if len(j.byVersion[version]) >= minRuns && last.Time().Sub((began+c.warmUp()).Time()) >= course.Soon {
+			r.Verdict = Unknown
+			r.Text += " That is no evidence against the version, which had run it well."
+		}
 	case !isAlone:
 		r.Verdict = Unknown
 		r.Text += " Another version ran it last, and is still there."

@@ -130,7 +130,7 @@ func (s *site) querier() *querier.Querier {
 func (s *site) ask(q Querier, end int, change func(*Request)) *Answer {
 	s.Helper()
 	r := Request{Service: traffic.Service{Name: "shop"}, By: "service.version", Version: "2",
-		Earliest: minute(end - 24*60), Start: minute(end - 120), End: minute(end), WarmUp: time.Minute}
+		Earliest: minute(end - 24*60), Start: minute(end - 120), End: minute(end), WarmUp: time.Minute, Customers: []string{"customer.id", "tenant.id"}}
 	if change != nil {
 		change(&r)
 	}

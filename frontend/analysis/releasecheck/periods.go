@@ -45,6 +45,33 @@ func (p period) meanOf(a servicemap.Activity) float64 { return p.callsOf(a) / fl
 
 func hourBefore(m rollups.Minute) rollups.Minute { return m - min(m, longest) }
 
+func clockOf(m rollups.Minute) string { return m.Time().UTC().Format("2006-01-02 15:04 UTC") }
+
+// minutes is a set.
+type minutes map[rollups.Minute]bool
+
+func (set minutes) add(p period) {
+	for m := p.from; m < p.to; m++ {
+		set[m] = true
+	}
+}
+
+// within returns those of a period, in order.
+func (set minutes) within(p period) []rollups.Minute {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(set)), func(m rollups.Minute) bool { return m < p.from || m >= p.to })
+}
+
+// partsOutside returns the parts of a period that have none of the minutes.
+func (set minutes) partsOutside(p period) (parts []period) {
+	for _, m := range append(set.within(p), p.to) {
+		if p.from < m {
+			parts = append(parts, period{p.from, m})
+		}
+		p.from = m + 1
+	}
+	return parts
+}
+
 // choose sets c.now, and c.before if the timeline has a baseline.
 func (c *check) choose(t servicemap.Timeline) {
 	version := named(t, c.Version)

@@ -150,9 +150,13 @@ func (c *check) ofOutcomes(outcomes []derived.Outcome) string {
 	return traffic.Or(conditions...)
 }
 
-// queryOf returns the search for the calls of the version that a reason is about.
-func (c *check) queryOf(r *Reason) string {
-	condition := errorkind.And(c.ofOutcomes(r.outcomes), r.where)
+// searchesOf returns those for the calls of a side that a reason is about.
+func (c *check) searchesOf(s *Side, r *Reason) searches {
+	isBad := errorkind.And(c.ofOutcomes(r.outcomes), r.where)
+	return searches{good: c.place.inEnvironment(c.queryOf(s, r, not(isBad))), bad: c.place.inEnvironment(c.queryOf(s, r, isBad))}
+}
+
+func (c *check) queryOf(s *Side, r *Reason, condition string) string {
 	if r.Operation != "" || r.Of != "errors" || r.clearest.sort == standIns { // the failures of the whole service need no more
 		condition = errorkind.And(r.clearest.condition, condition)
 	}
@@ -161,9 +165,9 @@ func (c *check) queryOf(r *Reason) string {
 		role = derived.RoleWait
 	}
 	if role == derived.RoleRequest && (c.place.atProxy || c.profile.DividedQuery(role) == "") {
-		return c.usualRequests(c.now, condition)
+		return c.usualRequests(s, condition)
 	}
-	return c.profile.Query(role, c.ofVersion(c.now.Name), c.place.ofNamespace(), condition)
+	return c.profile.Query(role, c.ofVersion(s.Name), c.place.ofNamespace(), condition)
 }
 
 // outsideProbes returns the search for the spans of the version that meet a condition, and serve no probe.
@@ -174,4 +178,10 @@ func (c *check) outsideProbes(condition string) string {
 		return query
 	}
 	return fmt.Sprintf("{ %s && %s } !>> %s", c.profile.Spans(), probe, query)
+}
+
+// besideRequests returns the symptom of some bad spans that only the version has, and that need not be its requests.
+func (c *check) besideRequests(bad string) symptom {
+	requests := func(s *Side) string { return c.place.inEnvironment(c.usualRequests(s, "")) }
+	return symptom{now: searches{requests(c.now), bad}, before: searches{good: requests(c.before)}, byTrace: true}
 }

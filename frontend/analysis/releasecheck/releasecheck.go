@@ -4,8 +4,9 @@
 //	place.go       keeps other namespaces and environments out
 //	proxies.go     matches proxies with their application, and doubts a pass where it cannot
 //	periods.go     chooses the baseline, and the minutes that are compared
-//	incidents.go   leaves out the minutes of incidents
-//	inherited.go   doubts the failures that an incident elsewhere may cause
+//	baseline.go    leaves out the minutes of the baseline's incidents
+//	blame.go       excuses the failures that did not begin with the version
+//	causes.go      finds the dependency, the customer or the scanner behind them
 //	operations.go  reads their calls, and divides them by operation and time
 //	sorts.go       sets cold starts, waits and stand-ins apart
 //	statistics.go  tests a share or a typical value
@@ -36,13 +37,8 @@
 //
 // # Incidents
 //
-// All but minor changes of traffic count, with one more minute at either end.
-//
-//   - Beside a canary, both sides leave out the minutes in which the baseline clearly fails more, or alone is slow or
-//     unreachable. A baseline that would keep neither 200 calls nor half of its calls includes its incidents.
-//   - An incident elsewhere is left out of the version too, once it has ended. While an older one lasts, a failure is
-//     doubted unless the version is worse than the baseline was during it. One that began at least 5 minutes after the
-//     warm-up doubts a failure unless the version was worse before it.
+// The check finds them in its own counts, so it knows of one from its first bad calls. It asks for the times and the
+// causes of bad calls only if the version would fail.
 //
 // # Crawlers and jobs
 //
@@ -52,14 +48,13 @@
 package releasecheck
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/errorgroups"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/instrumentation"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
@@ -96,8 +91,8 @@ type Request struct {
 	// MaxRange and MaxResults are the tenant's limits on one search. 0 means no limit.
 	MaxRange   time.Duration
 	MaxResults int
-	// Incidents finds those of all environments. If it is nil, none are left out.
-	Incidents func(context.Context, findings.Request) (*findings.Answer, error)
+	// Customers has the span attributes that name a customer.
+	Customers []string
 }
 
 // Verdict is the result of a check, or of a part of it.
@@ -129,7 +124,7 @@ type Answer struct {
 
 	// Tentative is set if the verdict rests on a warm-up, or on calls that have ended and may be of an earlier rollout.
 	Tentative bool `json:"-"`
-	// TimedOut is set if the timeout has ended the check, or its search for incidents.
+	// TimedOut is set if the timeout has ended the check.
 	TimedOut     bool                 `json:"-"`
 	Completeness storage.Completeness `json:"-"`
 }
@@ -152,6 +147,8 @@ type Reason struct {
 	role     derived.Role
 	// clearest is the operation that shows a worsening best.
 	clearest *operation
+	// symptom is empty if no search selects the bad calls.
+	symptom symptom
 }
 
 // Differences returns the operations whose errors or durations fail the version, without their kinds.
@@ -194,12 +191,8 @@ type check struct {
 	// series has the spans of all versions in the place, by minute since from.
 	series []rollups.Series
 	from   rollups.Minute
-	// inherited has the incidents elsewhere that began before the version, and go on. isUnsettled is set if the baseline
-	// includes incidents, because it has little else.
-	inherited   []*findings.Finding
+	// isUnsettled is set if the baseline includes incidents, because it has little else.
 	isUnsettled bool
-	// later has the incidents elsewhere that began when the version had run for a while, and outlast its calls.
-	later []*findings.Finding
 	// strays has the operations whose calls are left out if they are refused as mistakes.
 	strays []string
 	// unplaced has the calls of all environments by minute, if the place leaves out the proxies that name none.
@@ -256,57 +249,51 @@ func (c *check) compare(ctx context.Context) error {
 		c.now.setPeriods(c.now.whole, c.now.whole)
 		c.before.setPeriods(c.before.whole, c.before.whole)
 	}
-	if c.Incidents == nil {
-		return c.compareOutside(ctx, nil, isCold)
-	}
-	// The search for incidents takes longest, and mostly finds none.
-	calm := c.start(ctx, func(c *check, ctx context.Context) error { return c.compareOutside(ctx, nil, isCold) })
-	defer calm.stop()
-	if incidents := c.findIncidents(ctx); len(incidents) > 0 {
-		calm.stop()
-		return c.compareOutside(ctx, incidents, isCold)
-	}
-	err := c.join(calm)
-	c.now, c.before, c.out.Tentative = calm.now, calm.before, calm.out.Tentative
-	return err
-}
-
-// compareOutside compares the calls outside some incidents. isCold says that a side has only those of its warm-up.
-func (c *check) compareOutside(ctx context.Context, incidents []*findings.Finding, isCold bool) error {
-	if !c.out.SameTime && len(incidents) > 0 {
-		c.leaveOutEarlier(incidents)
-		c.leaveOutLater(incidents)
-	}
 	var lost *unreached
 	callers := c.start(ctx, func(c *check, ctx context.Context) (err error) {
 		lost, err = c.readUnreached(ctx)
 		return err
 	})
 	defer callers.stop()
-	waitForLost := sync.OnceValue(func() error { return c.join(callers) })
-	if c.out.SameTime && len(incidents) > 0 {
-		if err := waitForLost(); err != nil {
-			return err
-		}
-		if err := c.leaveOutBeside(ctx, incidents, lost); err != nil {
-			return err
-		}
+	if err := c.leaveOutIncidents(ctx); err != nil {
+		return err
 	}
+	kept, isTentative := slices.Clone(c.out.Reasons), c.out.Tentative
+	for round := 1; ; round++ {
+		all, err := c.compareArrived(ctx, isCold)
+		if err = cmp.Or(err, c.join(callers)); err != nil {
+			return err
+		}
+		if err := c.compareUnreached(ctx, all, lost); err != nil {
+			return err
+		}
+		excused, err := c.excuseFailures(ctx, round < maxComparisons)
+		if excused == nil || err != nil {
+			c.tellOfIncidents(all)
+			return err
+		}
+		kept = append(kept, *excused)
+		c.out.Reasons, c.out.Tentative, c.strays = slices.Clone(kept), isTentative, nil
+	}
+}
+
+// compareArrived compares the calls that have reached the sides. isCold says that one has only those of its warm-up.
+func (c *check) compareArrived(ctx context.Context, isCold bool) (*calls, error) {
 	all, err := c.readCalls(ctx, c.now.measured, c.before.measured)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	c.now.Calls = int(all.standIns.total.now.StoredCalls + .5)
 	c.before.Calls = int(all.standIns.total.before.StoredCalls + .5)
 	if !isCold && !c.out.SameTime && len(all.judgeAllStatuses()) > 0 {
 		if err := c.findStrays(ctx); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if len(c.strays) > 0 {
 		all, err = c.readCalls(ctx, c.now.measured, c.before.measured)
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
 	judge := c.compareWarm
@@ -314,22 +301,9 @@ func (c *check) compareOutside(ctx context.Context, incidents []*findings.Findin
 		judge = c.compareWarmUp
 	}
 	if err := judge(ctx, all); err != nil {
-		return err
+		return nil, err
 	}
-	if err := c.doubtSampling(ctx, all); err != nil {
-		return err
-	}
-	if err := waitForLost(); err != nil {
-		return err
-	}
-	if err := c.compareUnreached(ctx, all, lost); err != nil {
-		return err
-	}
-	c.tellOfIncidents(all)
-	if err := c.doubtInherited(ctx); err != nil {
-		return err
-	}
-	return c.doubtLater(ctx)
+	return all, c.doubtSampling(ctx, all)
 }
 
 // compareWarm compares the calls after the warm-up.
@@ -390,7 +364,8 @@ func (c *check) compareWarmUp(ctx context.Context, all *calls) error {
 func (c *check) addWithExamples(ctx context.Context, reasons []Reason) error {
 	for _, r := range reasons {
 		if r.where != "" || len(r.outcomes) > 0 {
-			r.Query = c.place.inEnvironment(c.queryOf(&r))
+			r.symptom = symptom{now: c.searchesOf(c.now, &r), before: c.searchesOf(c.before, &r)}
+			r.Query = r.symptom.now.bad
 			if _, err := c.findExamples(ctx, &r, c.now.measured); err != nil {
 				return err
 			}

@@ -3,6 +3,7 @@ package releasecheck
 import (
 	"math"
 
+	"github.com/clewtrace/clew/frontend/analysis/course"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 )
 
@@ -11,7 +12,7 @@ import (
 const (
 	// convincing is the evidence that fails a version by a test of the whole service. One look reaches it by chance
 	// once in 6,000 times.
-	convincing = 6.5
+	convincing = course.Convincing
 	// doubt is how much less evidence keeps a version from passing.
 	doubt = 2.5
 	// ruledOutAt is the number of standard errors by which a figure must be below its limit.

@@ -21,13 +21,16 @@ func TestCrawlers(t *testing.T) {
 		"it has just come":           {want: "unknown", says: "may come on top", flows: []timed{steady, {19, 20, of("2", 200, missing)}}},
 		"it comes with the version":  {want: "unknown", says: "may come on top", flows: []timed{steady, {10, 20, of("2", 90, missing)}}},
 		"the version fails beside it": {want: "fail", says: "of the calls fail",
+			flows: []timed{steady, {16, 19, of("2", 90, missing)}, {10, 20, of("2", 4, answered("/cart", 500))}}},
+		"some of its calls fail": {want: "unknown", says: "on top of the usual ones",
 			flows: []timed{steady, {16, 19, of("2", 90, missing)}, {16, 19, of("2", 9, answered("/cart", 500))}}},
 		"the route breaks for a time":  {want: "fail", says: "are refused", flows: dip(10, timed{16, 19, of("2", 50, missing)})},
 		"the route is gone for a time": {want: "unknown", says: "clients may differ", flows: dip(10, timed{16, 19, of("2", 50, unrouted)})},
 		"the route is always broken":   {want: "fail", says: "are refused", flows: []timed{{10, 20, of("2", 40, good)}, {10, 20, of("2", 20, missing)}}},
 		"it breaks beside a crawler": {want: "unknown", says: "may come on top",
 			flows: []timed{{10, 20, of("2", 50, good)}, {10, 20, of("2", 10, missing)}, {16, 19, of("2", 200, missing)}}},
-		"clients repeat limited calls": {want: "fail", says: "“429”", flows: []timed{steady, {16, 19, of("2", 90, answered("/cart", 429))}}},
+		"clients repeat limited calls": {want: "fail", says: "“429”", flows: []timed{steady, {10, 20, of("2", 90, answered("/cart", 429))}}},
+		"it runs into a rate limit":    {want: "unknown", says: "on top of the usual ones", flows: []timed{steady, {16, 19, of("2", 90, answered("/cart", 429))}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)

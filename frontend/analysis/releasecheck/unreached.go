@@ -96,6 +96,7 @@ const underWay = 30 * time.Second
 // compareUnreached compares the shares of the calls that have not arrived. The version's time goes on while calls to it
 // fail, because one that has crashed has no spans.
 func (c *check) compareUnreached(ctx context.Context, all *calls, u *unreached) error {
+	c.leaveOutOutages(u)
 	during := period{c.now.measured.from, c.now.whole.to}
 	for _, s := range slices.Concat(u.now, u.shared) {
 		during.to = max(during.to, s.Points[0].Minute+1)
@@ -120,6 +121,17 @@ func (c *check) compareUnreached(ctx context.Context, all *calls, u *unreached) 
 	c.doubtSurplus(all, during, append(usual, c.now.calm(during, shared)...), nil,
 		"%.0f calls have failed without reaching the service. Their address may lead to this version among others, so they may be its calls.")
 	return nil
+}
+
+// leaveOutOutages drops the minutes in which many calls have not reached the baseline. It has no spans that show them.
+func (c *check) leaveOutOutages(u *unreached) {
+	beside := c.before.calm(c.now.whole, append(arrivals(c.before.own(c.series)), u.before...))
+	earlier := c.before.calm(period{to: c.now.began}, slices.Concat(arrivals(c.series), u.before, u.shared))
+	troubled := c.findIncidents(beside, append(arrivals(c.now.own(c.series)), u.now...), fails, maxUncomparedRise)
+	maps.Copy(troubled, c.findIncidents(earlier, nil, fails, maxUncomparedRise))
+	if len(troubled) > 0 && c.isEnough(c.before, troubled) {
+		c.skip(c.before, troubled)
+	}
 }
 
 // comparisonOf returns the calls to the version in a period, and those to the baseline. Only the unreached ones have failed.
@@ -166,6 +178,7 @@ func judgeUnreached(all *comparison) []Reason {
 // explainUnreached adds the version's calls in a period to a reason, and what a proxy says about most of them.
 func (c *check) explainUnreached(ctx context.Context, r *Reason, u *unreached, p period) error {
 	r.Query = traffic.Unanswered("{ " + traffic.And(u.failed, anyTarget(mostFirst(u.targets))) + " }")
+	r.symptom = c.besideRequests(r.Query)
 	series, err := c.countBy(ctx, r.Query, p, false, "span."+dialect.ProxyFlags)
 	if err != nil {
 		return err

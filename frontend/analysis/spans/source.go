@@ -1,10 +1,11 @@
 // Package spans is how analyses read spans. All of them come from TraceQL searches, so limits, deletions and
 // redaction apply as they do there.
 //
-//	reader   searches a page at a time, within the tenant's limit and the query's memory
-//	sample   chooses traces by hash, by row group or by ID, and spans by ID
-//	span     reads the fields and the weight of one span
-//	failure  asks package derived how a span has ended
+//	reader     searches a page at a time, within the tenant's limit and the query's memory
+//	sample     chooses traces by hash, by row group or by ID, and spans by ID
+//	span       reads the fields and the weight of one span
+//	failure    asks package derived how a span has ended
+//	customers  finds for whom a trace was made
 //
 // Each analysis decides how large its sample is.
 package spans

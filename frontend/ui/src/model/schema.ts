@@ -1651,7 +1651,7 @@ export interface components {
             others: number;
             /**
              * Format: int64
-             * @description `sampled` is set for a flag. The fractions are those of a sample of so many calls, which have all evaluated it.
+             * @description `sampled` is set for a flag, and for a customer whom another span of the trace names. The fractions are those of a sample of so many calls, which have all evaluated the flag or name a customer.
              */
             sampled?: number;
             /** @description `value` is a value, a text such as "a, b or c", or a range such as ">= 100". */
