@@ -44,8 +44,8 @@ campaigns() {
     'go test -count 10 -timeout 120m -run OrdinaryLifeChangesNoVerdict ./integration/lab/replay'
   $1 faults-apart 'faults in a row, or at once, get the incidents that they get alone' \
     'go test -count 1 -timeout 60m -run FaultsStayApart ./integration/lab/replay'
-  $1 paging 'a dead gateway pages within five minutes, and at most 5 % of the harmless events page' \
-    'go test -count 1 -timeout 60m -v -run "DeadGatewayPages|HarmlessEventsSeldomPage" ./integration/lab/replay'
+  $1 paging 'a dead gateway pages within five minutes, hangs page in time, and at most 5 % of the harmless events page' \
+    'go test -count 1 -timeout 120m -v -run "DeadGatewayPages|HangsPage|HarmlessEventsSeldomPage" ./integration/lab/replay'
   $1 releases 'under 1 % of identical versions fail the release check through an outage, a scanner or one customer, and bad ones fail' \
     'go test -count 1 -timeout 240m -v -run VersionsThroughTroubles ./frontend/analysis/releasecheck'
   $1 remote-write 'remote write counts every span once' \

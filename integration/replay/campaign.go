@@ -20,7 +20,7 @@ const maxTimes = 20
 
 func (c *command) defineCampaignFlags(flags *flag.FlagSet) {
 	kinds, _ := replay.Kinds() // it fails only for an unknown name
-	groups := []string{replay.Faults, replay.DeadGateways, replay.HarmlessOnes, replay.AbsenceLimits}
+	groups := []string{replay.Faults, replay.DeadGateways, replay.Hangs, replay.HarmlessOnes, replay.AbsenceLimits}
 	flags.BoolVar(&c.all, "all", false, "print the scores of all kinds of generated events, and of the folders")
 	flags.Func("kinds", fmt.Sprintf("generate only these `kinds`, separated by commas: %v, or their groups %v", kinds, groups), c.addKinds)
 	flags.Func("seeds", "with --all: generate each kind with this `number` of seeds, from --seed on; 0 leaves only the folders (default 1)", c.setSeeds)

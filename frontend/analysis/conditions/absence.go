@@ -38,6 +38,9 @@ func (a absence) fire(restart, now int) *Condition {
 	if c == nil || !a.isLow(c, now) { // the requests are back
 		return nil
 	}
+	if since := a.index(c.Since); since >= a.settled(since) { // they may still be at work
+		return nil
+	}
 	return c
 }
 
@@ -50,8 +53,6 @@ func (a absence) gap(restart, now int) *Condition {
 	switch a.Type {
 	case Service:
 		return a.ofService(restart, silent, now)
-	case Operation:
-		return a.fall(restart, now, thinMinutes, minThinExpected)
 	case Queue:
 		return a.stuck(silent, now)
 	case Job:
@@ -63,9 +64,9 @@ func (a absence) gap(restart, now int) *Condition {
 }
 
 func (a absence) ofService(restart, silent, now int) *Condition {
-	c := a.fall(restart, now, busyMinutes, minBusyExpected)
+	c := a.fall(restart, now, busyMinutes)
 	if c == nil {
-		c = a.fall(restart, now, thinMinutes, minBusyExpected)
+		c = a.fall(restart, now, thinMinutes)
 	}
 	if c == nil {
 		c = a.silence(silent, now)
@@ -80,17 +81,17 @@ func (a absence) ofService(restart, silent, now int) *Condition {
 }
 
 // fall returns the condition if the last minutes have a fifth of some expected requests.
-func (a absence) fall(restart, now, minutes int, least float64) *Condition {
+func (a absence) fall(restart, now, minutes int) *Condition {
 	from := now - minutes
 	if from < restart || a.Minutes[now-1].Calls > leftShare*a.busiest(from) {
 		return nil
 	}
 	rate, weight := a.expected(from)
 	expected := rate * float64(minutes)
-	if expected < least*weight || a.sum(from, now, requests) > leftShare*expected {
+	if expected < minBusyExpected*weight || a.sum(from, now, requests) > leftShare*expected {
 		return nil
 	}
-	return &Condition{Since: a.minute(from), Usual: Baseline{Rate: rate}, Critical: a.Type == Operation}
+	return &Condition{Since: a.minute(from), Usual: Baseline{Rate: rate}}
 }
 
 // busiest returns the most requests in a calm minute shortly before another. It is a cheap upper bound of expected.
@@ -175,7 +176,7 @@ func (a absence) stuck(silent, now int) *Condition {
 	if sending < thinMinutes || 4*prompt < 3*sending || untaken < minUntaken {
 		return nil
 	}
-	return &Condition{Since: a.minute(first), Usual: Baseline{Rate: mean(a.lastMinutes(recentMinutes, a.Watched, silent, calm, requests))}}
+	return &Condition{Since: a.minute(first), Usual: Baseline{Rate: usual.Calls / float64(sending)}}
 }
 
 // missedRuns returns the condition if a timer has stopped. A sampler makes runs irregular, and may drop any of them.

@@ -28,6 +28,9 @@ var floor = Baseline{Harmed: maxUsualFailures, Loss: maxUsualFailures, Stored: 1
 // IsFloor reports whether a baseline was not measured, or was too bad to be normal.
 func (b Baseline) IsFloor() bool { return b == floor }
 
+// patience returns the delay in seconds from which a request hangs, and counts as lost.
+func (b *Baseline) patience() float64 { return max(patience, patienceMedians*b.Median) }
+
 // baseline returns nil if a signal has none.
 func (h *harmRule) baseline(now int) *Baseline {
 	age := now - h.born
@@ -115,7 +118,7 @@ func slowRequests(h *rollups.Histogram, usual *Baseline) (slow, loss float64) {
 		n := b.Count * math.Log2(upper/lower)
 		delay := math.Sqrt(lower*upper) - usual.Median
 		slow += n
-		loss += n * min(delay/max(patience, patienceMedians*usual.Median), 1)
+		loss += n * min(delay/usual.patience(), 1)
 	}
 	return slow, loss
 }

@@ -10,13 +10,16 @@
 //	harm.go      when failed, refused and slow requests fire
 //	baseline.go  what is normal for them
 //	recovery.go  when they become critical, and when they end
+//	falls.go     requests that do not finish
 //	absence.go   missing requests, messages and runs
 //	lag.go       messages that wait
 //
 // [Judge] in judge.go reads the counts for it, and then the spans that may excuse a new condition:
 //
 //	entries.go counts.go waits.go  which entries there are, and their minutes
+//	hangs.go pods.go               spans that show that unfinished requests hang, and where
 //	excuses.go samples.go          one customer's harm, and failures that a retry makes good
+//	ends.go                        long work that a restart has cut
 //	refutations.go moves.go        spans that refute an absence
 //	percentiles.go                 the p95 that people are shown
 //
@@ -133,6 +136,8 @@ type Condition struct {
 	Usual      Baseline `json:"usual"`
 	// Share is that of the harmed requests in the last hour of its harm.
 	Share float64 `json:"share,omitempty"`
+	// Fall is the latest time in which its requests hung, or nil.
+	Fall *Fall `json:"fall,omitempty"`
 	// Expired is set if it has ended by becoming the baseline, and Withdrawn if the missing spans have arrived after all.
 	Expired   bool `json:"expired,omitempty"`
 	Withdrawn bool `json:"withdrawn,omitempty"`
@@ -143,6 +148,8 @@ type Condition struct {
 	Dismissed bool `json:"-"`
 	// Excuse is set if it wakes nobody.
 	Excuse Excuse `json:"-"`
+	// Hang is set if most of its failed requests have no span yet.
+	Hang *Hang `json:"-"`
 	// MayHaveMovedTo is an environment that has gained some of the missing requests.
 	MayHaveMovedTo string `json:"-"`
 	// Figures are by minute, from First on.
@@ -159,6 +166,8 @@ type Condition struct {
 type Figure struct {
 	// For the absence of a consumer, Harmed is the messages that were sent.
 	Requests, Harmed float64
+	// Hung is those of Harmed that have no span yet, or that were so slow that they count as lost.
+	Hung float64
 	// Added is the lost requests beyond the baseline. A slow request counts as a fraction.
 	Added float64
 	// Seconds is the p95 of a slowdown, or the shortest wait of a lag. It is 0 if that is not known.
@@ -166,6 +175,9 @@ type Figure struct {
 	// Durations is the fine histogram of a slowdown. Without it, a p95 may be off by a factor of 2.
 	Durations *rollups.Histogram
 }
+
+// Hangs reports whether most of the harmed requests hang.
+func (f Figure) Hangs() bool { return 2*f.Hung > f.Harmed }
 
 // IsSame reports whether two values are forms of one condition.
 func (c *Condition) IsSame(o *Condition) bool {
@@ -190,6 +202,7 @@ func (c *Condition) During(from, to rollups.Minute) (sum Figure) {
 		}
 		sum.Requests += f.Requests
 		sum.Harmed += f.Harmed
+		sum.Hung += f.Hung
 		sum.Added += f.Added
 		sum.Seconds = cmp.Or(f.Seconds, sum.Seconds)
 		if f.Durations != nil {

@@ -16,6 +16,10 @@ type Minute struct {
 	Refused float64
 	// Durations are those of the successful and the cancelled requests. A failure may be quick, and its repair is no slowdown.
 	Durations rollups.Histogram
+	// Seconds is the time that the successful requests took.
+	Seconds float64
+	// Hung is the requests that have no span yet. They are among Calls and Errors.
+	Hung float64
 	// Probes counts those that a service answers.
 	Probes float64
 	// Sent counts the messages that go into a queue. Wait is the shortest wait in seconds, or 0 if it is not known.
@@ -40,6 +44,8 @@ type Entry struct {
 	// isPart is set if the sum of its service includes the entry. The sum has the conditions of those in ofParts.
 	isPart  bool
 	ofParts []*Condition
+	// hung is the latest fall whose missing requests hang, or nil.
+	hung *suspect
 	// discount is set while an excuse is tried. See excuses.go.
 	discount *discount
 }
@@ -105,6 +111,9 @@ func (e *Entry) add(s *rollups.Series, withDurations bool) {
 		m.AddPoint(p)
 		refused, cancelled := traffic.Outcomes(&s.Key, p)
 		m.Refused += refused + cancelled
+		if succeeded := p.Calls - p.Errors - refused - cancelled; succeeded > 0 {
+			m.Seconds += p.Durations.Seconds() * succeeded / p.Calls
+		}
 		// Under rules without outcomes, a series can have failures among its successes.
 		if withDurations && outcome != derived.OutcomeRefused && 2*p.Errors <= p.Calls {
 			m.Durations.Add(&p.Durations)

@@ -252,6 +252,13 @@ func (s *survey) withEntries() (names []string) {
 	return slices.Compact(names)
 }
 
+func (s *survey) callersOf(n rollups.Node) (names []string) {
+	for caller := range s.service(n).callers {
+		names = append(names, caller.Name)
+	}
+	return names
+}
+
 // calleesOf returns some services, and those that they call, directly or not.
 func (s *survey) calleesOf(names []string) []string {
 	callees := map[string][]string{}

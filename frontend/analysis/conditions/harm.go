@@ -62,16 +62,18 @@ func (h *harmRule) rows() []row {
 	return rows
 }
 
-// harm is that of some requests. loss is harmed, except that a slow request counts as a fraction.
+// harm is that of some requests. loss is harmed, except that a slow request counts as a fraction. lost has only those
+// that count whole.
 type harm struct {
 	traffic.Sample
-	harmed, loss float64
+	harmed, loss, lost float64
 }
 
 func (h *harm) add(o *harm, sign float64) {
 	h.Add(&o.Sample, sign)
 	h.harmed += sign * o.harmed
 	h.loss += sign * o.loss
+	h.lost += sign * o.lost
 }
 
 func (h *harm) isBad(usual *Baseline, share float64) bool {
@@ -106,6 +108,10 @@ func (h *harmRule) harmIn(from, to int, usual *Baseline) (all harm) {
 			one.Add(&m.Sample, d.requests-1)
 			one.harmed = min(d.harm*one.harmed, one.Calls)
 			one.loss = min(d.harm*one.loss, one.Calls)
+		}
+		one.lost = one.harmed
+		if h.signal == Slow && one.harmed > 0 {
+			one.lost = min(one.harmed, m.Durations.RoughlyAbove(usual.Median+usual.patience()))
 		}
 		all.add(&one, 1)
 	}
@@ -289,7 +295,7 @@ func (h *harmRule) conditionFrom(first, now int, usual *Baseline) *Condition {
 		c.Excuse = OnTop
 	}
 	latest := h.latest(first, now, usual)
-	c.Critical = h.signal != Slow && latest.harmed >= outageShare*latest.Calls
+	c.Critical = latest.lost >= outageShare*latest.Calls
 	return c
 }
 
@@ -335,7 +341,11 @@ func (h *harmRule) latest(first, now int, usual *Baseline) harm {
 func (h *harmRule) figure(c *Condition, minute int) Figure {
 	one := h.harmIn(minute, minute+1, &c.Usual)
 	f := Figure{Requests: one.Calls, Harmed: one.harmed, Added: one.loss - c.Usual.Loss*one.Calls}
-	if h.signal == Slow {
+	switch h.signal {
+	case Failed:
+		f.Hung = h.Minutes[minute].Hung
+	case Slow:
+		f.Hung = one.lost
 		f.Seconds = quantile(&h.Minutes[minute].Durations, 0.95)
 	}
 	return f

@@ -85,7 +85,8 @@ type judge struct {
 	// judged last, with environment, which is the sum of all entries.
 	absent, newcomers []*Entry
 	environment       *Entry
-	checks, rechecks  int
+	// These count the checks of new harm, of known harm, and of falls.
+	checks, rechecks, hangChecks int
 }
 
 // Judge answers a request. It fails only if it cannot tell which entries there are.
@@ -220,6 +221,7 @@ var signalsOf = map[Type][]Signal{Operation: {Failed, Refused, Slow}, Service: {
 // judgeService takes the entries of one service, in the order of their keys. So its sum comes last.
 func (j *judge) judgeService(ctx context.Context, entries []*Entry) {
 	sum := entries[len(entries)-1]
+	j.addHangs(ctx, entries)
 	for _, e := range entries {
 		e.prepare()
 		for _, signal := range signalsOf[e.Type] {
@@ -228,15 +230,20 @@ func (j *judge) judgeService(ctx context.Context, entries []*Entry) {
 				sum.ofParts = append(sum.ofParts, r.found...)
 			}
 			for _, c := range r.answer() {
-				if c.isKnown {
+				switch e.noteHang(c); {
+				case c.Hang != nil: // no span could excuse it
+				case c.isKnown:
 					j.endIfMadeGood(ctx, e, c)
-				} else if c.Excuse == "" {
+				case c.Excuse != "":
+				case j.isCut(ctx, e, c):
+					c.Excuse = Brief
+				default:
 					c.Excuse = j.excuseOfHarm(ctx, e, c)
 				}
 				j.Conditions = append(j.Conditions, c)
 			}
 		}
-		j.keepForAbsence(ctx, e, sum)
+		j.keepForAbsence(e, sum)
 	}
 }
 
@@ -244,20 +251,13 @@ func (j *judge) step(e *Entry, signal Signal) []*Condition {
 	return Step(e, signal, j.From, j.Known, j.Settings)
 }
 
-// keepForAbsence judges whether an operation hangs. Of other entries it keeps what judgeAbsence needs.
-func (j *judge) keepForAbsence(ctx context.Context, e, sum *Entry) {
+// keepForAbsence keeps what judgeAbsence needs of an entry.
+func (j *judge) keepForAbsence(e, sum *Entry) {
 	e.Watched = sum.firstRequest() // later than for the whole environment, so that no candidate is lost
 	found := j.step(e, Absent)
 	isKnown := slices.ContainsFunc(found, func(c *Condition) bool { return c.isKnown })
 	mayBeMissed := e.Type == Job || e.isOutside
-	switch {
-	case e.Type == Operation:
-		for _, c := range found {
-			if c.isKnown || c.Fired > j.From && j.isHanging(ctx, c) {
-				j.Conditions = append(j.Conditions, c)
-			}
-		}
-	case isKnown, mayBeMissed && len(found) > 0 && len(j.absent) < maxKept:
+	if isKnown || mayBeMissed && len(found) > 0 && len(j.absent) < maxKept {
 		j.absent = append(j.absent, e)
 	}
 	if mayBeMissed && e.minute(e.firstRequest()) > j.survey.begun+minWatched && len(j.newcomers) < maxKept {
@@ -303,4 +303,7 @@ func (j *judge) addQueries(c *Condition) {
 	}
 	c.Query = j.requestsOf(c.Key, "")
 	c.Selection = j.requestsOf(c.Key, j.harmedBy(c))
+	if c.Hang != nil {
+		c.Selection = orphansIn(j.survey.calleesOf([]string{c.Service}))
+	}
 }

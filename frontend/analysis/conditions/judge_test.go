@@ -32,7 +32,7 @@ func pagesOfService(t *testing.T, minutes int, operations map[string]func(minute
 	}
 	all = append(all, sum)
 	for now := hour; now < minutes; now++ {
-		j := &judge{To: sum.minute(now), Known: known, first: origin, checks: maxChecks, rechecks: maxRechecks}
+		j := &judge{To: sum.minute(now), Known: known, first: origin, checks: maxChecks, rechecks: maxRechecks, hangChecks: maxChecks}
 		j.environment = j.newEntry(Key{Type: Environment})
 		entries := slices.Clone(all)
 		for i, e := range all {

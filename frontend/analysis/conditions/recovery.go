@@ -46,7 +46,7 @@ func (h *harmRule) isClearlyCritical(now int, usual *Baseline) bool {
 	latest := h.latest(now-hour, now-2, usual)
 	newest := h.harmIn(now-2, now, usual)
 	latest.add(&newest, 1)
-	return h.signal != Slow && significance.AtLeast(h.stored(&latest)) > outageShare
+	return significance.AtLeast(h.scaleOf(&latest).Reduce(latest.lost, latest.Calls)) > outageShare
 }
 
 // clearShare is half of the lowest share that fires.

@@ -8,7 +8,6 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -21,8 +20,6 @@ const (
 	comparedMinutes = 10
 	// minOrphanShare is the rise in the share of requests without their parent that shows lost spans.
 	minOrphanShare = 0.1
-	// minHanging spans without their parent show that the requests of an operation hang.
-	minHanging = 10
 )
 
 // refutation looks at the beginning of one absence. Its counts are by the minute.
@@ -360,21 +357,4 @@ func (r *refutation) stopsIn(then *Entry) bool {
 		}
 	}
 	return false
-}
-
-// isHanging reports whether the service of an absent operation has spans whose parents have not ended.
-func (j *judge) isHanging(ctx context.Context, c *Condition) bool {
-	if !j.mayCheck() {
-		return false
-	}
-	query := "{ " + traffic.And(j.profile(c.node()).Service.Condition(), "nestedSetParent = 0", "kind != server", "kind != consumer") + " }"
-	// The parents of the newest spans may only be on their way.
-	found, err := j.search(ctx, spans.Selection{Query: query, Within: timeRange(c.Onset(), c.Onset()+thinMinutes-1), Page: minHanging})
-	j.Unread = cmp.Or(j.Unread, err)
-	if len(found) < minHanging {
-		return false
-	}
-	// A service may always have such spans, as for work that a message of an untraced sender starts.
-	usual, err := j.search(ctx, spans.Selection{Query: query, Within: timeRange(c.Since-2*thinMinutes, c.Since-thinMinutes), Page: minHanging})
-	return err == nil && len(usual) < minHanging/2
 }

@@ -33,7 +33,7 @@ func (j *judge) judgeQueues(ctx context.Context) {
 	if len(keys) == 0 {
 		return
 	}
-	r := rollups.Request{Subject: rollups.Edges, From: j.first, To: j.To + 1, Step: 1, By: byEnds}
+	r := rollups.Request{Subject: rollups.Edges, From: j.first, To: j.To + 1, Step: 1, By: byEnds, Durations: true}
 	for _, k := range keys {
 		r.Services = append(append(r.Services, k.Service), j.survey.producers[k.Name]...)
 		for _, n := range j.survey.consumers[k.Name] {

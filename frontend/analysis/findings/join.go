@@ -161,7 +161,7 @@ func (fl *fleet) isOfEntry(e *episode, c *conditions.Condition) bool {
 	isOwn := isOfRequests && e.dependency.Name == ""
 	switch c.Signal {
 	case conditions.Failed:
-		return isOwn && e.reported() == Errors
+		return isOwn && (e.reported() == Errors || c.Fall != nil && e.what() == Slow) // as hung requests are once they end
 	case conditions.Refused: // clients leave when requests are slow
 		return isOwn && (e.as == Status || e.what() == Slow)
 	case conditions.Slow:
@@ -185,7 +185,7 @@ func (fl *fleet) shows(e *episode, c *conditions.Condition) bool {
 	if e.ongoing {
 		to = fl.line.steps
 	}
-	return fl.line.isAfterFiring(e.start(), to, c) && fl.isOfEntry(e, c)
+	return c.Hang == nil && fl.line.isAfterFiring(e.start(), to, c) && fl.isOfEntry(e, c)
 }
 
 // withFiring returns copies of some episodes, in which fires is set. One that fires is neither a suspect nor a stray.
@@ -270,7 +270,7 @@ func (f *finder) seed(fl *fleet, e *episode, c *conditions.Condition) bool {
 	case conditions.Lag:
 		return fl.seedLag(e, c)
 	case conditions.Failed, conditions.Slow:
-		return c.Excuse == "" && f.seedHarm(fl, e, c)
+		return c.Excuse == "" && c.Hang == nil && f.seedHarm(fl, e, c)
 	}
 	return false
 }
@@ -393,7 +393,7 @@ func explaining(groups []*ranked, c *conditions.Condition) (found []*ranked) {
 	alone := map[*ranked]bool{}
 	var showing []*ranked
 	for _, g := range groups {
-		if !g.line.isAfterFiring(g.since(), g.measuredTo(), c) {
+		if c.Hang != nil || !g.line.isAfterFiring(g.since(), g.measuredTo(), c) {
 			continue
 		}
 		shows := slices.ContainsFunc(g.episodes(), func(e *linked) bool { return g.fleet.shows(e.episode, c) })

@@ -369,9 +369,6 @@ func TestAbsencePagesUnlessRefuted(t *testing.T) {
 		"a dead gateway": {pages: "silent edge -5..", says: "Either the requests do not reach it, or their spans are lost", root: func(m, _ int) *step {
 			return pick(m >= -5, nil, server("edge", 1, client(1, server("web", 5))))
 		}},
-		"the requests of an operation hang": {pages: "silent web -6..", says: "Its requests seem to hang", root: func(m, i int) *step {
-			return pick(i < 40, server("web", 5, query(2)), unsent(m >= -6, named("export", server("web", 5, query(2)))))
-		}},
 		"nobody asks for an operation": {whyMinor: "brief", root: func(m, i int) *step {
 			return pick(i < 40, server("web", 5, query(2)), pick(m >= -6, nil, named("export", server("web", 5, query(2)))))
 		}},

@@ -35,7 +35,7 @@ func (g *ranked) withLoss(title Clause) Clause {
 	})
 	isRoute := worst.Name != "" && !isInBackground(worst) && !g.fleet.mixesRoutes(worst)
 	switch {
-	case !g.measures(worst):
+	case !g.measures(worst), worst.During(from, to).Hangs():
 		return slices.Concat(lossOf(worst, from, to), clause("and"), title)
 	case isRoute && len(g.measured()) > 1:
 		return slices.Concat(title, clause("aboveAll", words.OperationWords(worst.Name)))
@@ -91,6 +91,9 @@ func lossOf(c *conditions.Condition, from, to rollups.Minute) Clause {
 		some = fact("shareOfMessages", share, entryWords(c))
 	case conditions.Job:
 		some = fact("shareOfRuns", share, entryWords(c))
+	}
+	if sum.Hangs() {
+		return Clause{some, fact("hang")}
 	}
 	switch c.Signal {
 	case conditions.Refused:

@@ -165,7 +165,9 @@ func (f *finder) addProvisional(ctx context.Context, groups []*ranked) {
 		}
 		d := &draft{Finding: f.findingOf(c, from), condition: c}
 		d.CauseUnread = !f.request.Causes
-		if c.Signal != conditions.Absent && f.request.Causes && reads < maxReads {
+		if c.Hang != nil {
+			f.blameHang(d.Finding, c.Hang)
+		} else if c.Signal != conditions.Absent && f.request.Causes && reads < maxReads {
 			reads++
 			f.readCalls(ctx, d, from)
 		}
@@ -185,6 +187,7 @@ func (f *finder) addProvisional(ctx context.Context, groups []*ranked) {
 			f.Findings = append(f.Findings, d.Finding)
 		}
 	}
+	f.joinHangs()
 }
 
 // worstFirst sorts a copy of some conditions, so that the first of a fault describes it best.
@@ -209,7 +212,7 @@ func worstFirst(all []*conditions.Condition) []*conditions.Condition {
 func (d *draft) isBlamedLike(o *Finding) bool {
 	isSameOrigin := d.Origin != "" && o.Incident == d.Incident
 	end := d.condition.Last + 1
-	return isSameOrigin && o.Kind == Errors && o.isIn(window{from: end - explainedMinutes, to: end})
+	return isSameOrigin && d.condition.Hang == nil && o.Kind == Errors && o.isIn(window{from: end - explainedMinutes, to: end})
 }
 
 // areOneFault reports whether a draft belongs to an earlier one.
@@ -438,7 +441,7 @@ func (f *finder) readCalls(ctx context.Context, d *draft, from rollups.Minute) {
 // addAffectedAtEntry says whom the condition of a draft has hit.
 func (f *finder) addAffectedAtEntry(ctx context.Context, d *draft) error {
 	c := d.condition
-	if f.newest == nil || f.newest.services == nil {
+	if f.newest == nil || f.newest.services == nil || c.Hang != nil {
 		return nil
 	}
 	line := f.newest.line
@@ -508,6 +511,9 @@ func (f *Finding) conditionFacts(c *conditions.Condition) *Facts {
 	if f.Unexplained {
 		facts.Opening = facts.Title
 		facts.Title = slices.Concat(facts.Title, clause("noCause"))
+	}
+	if c.Hang != nil {
+		facts.Cause = hangFacts(c.Hang)
 	}
 	switch {
 	case c.Signal == conditions.Absent:

@@ -253,7 +253,7 @@ func (fl *fleet) noteFacts(s *subject, series *rollups.Series) {
 	if series.Facts.Has(derived.Guessed | derived.Outdated) {
 		fl.codesFrom = max(fl.codesFrom, fl.line.stepOf(series.Points[len(series.Points)-1].Minute)+1)
 	}
-	if series.Facts.Has(derived.Stream) && series.Facts.Has(derived.Failed) {
+	if series.Facts.Has(derived.Failed) && lasts(series) {
 		s.failedStreams = append(s.failedStreams, series.Points...)
 	}
 	if s.kind == kindClient && series.Facts.Has(derived.Cancelled) {

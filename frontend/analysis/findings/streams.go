@@ -34,10 +34,16 @@ func (fl *fleet) addOpenedStreams(sv *service) {
 	}
 }
 
-// withoutCutStreams drops the episodes whose failures are streams that had been open, and have ended at one moment.
+// lasts reports whether the spans of a series are streams, or take as long at times.
+func lasts(s *rollups.Series) bool {
+	isLong := func(p rollups.Point) bool { return p.Durations.Seconds() >= longSeconds*p.Calls }
+	return s.Facts.Has(derived.Stream) || slices.ContainsFunc(s.Points, isLong)
+}
+
+// withoutCutStreams drops the episodes whose failures are streams, or work that is usually long, and have ended at one moment.
 func (fl *fleet) withoutCutStreams(episodes []*episode) []*episode {
 	return slices.DeleteFunc(episodes, func(e *episode) bool {
-		if e.apart != derived.RoleWait || e.what() != Errors {
+		if e.what() != Errors || e.apart != derived.RoleWait && e.usual.Quantile(0.5) < longSeconds {
 			return false
 		}
 		streams := fl.failedStreamsOf(e)
@@ -52,8 +58,9 @@ func (fl *fleet) withoutCutStreams(episodes []*episode) []*episode {
 // dependency they are those of all client spans.
 func (fl *fleet) failedStreamsOf(e *episode) []rollups.Point {
 	points := slices.Clone(e.failedStreams)
-	for _, s := range fl.services[e.service].waits {
-		if e.dependency.Name != "" && s.role == calling {
+	sv := fl.services[e.service]
+	for _, s := range slices.Concat(sv.waits, sv.operations) {
+		if e.dependency.Name != "" && (s.role == calling || s.isSentAsCall()) {
 			points = append(points, s.failedStreams...)
 		}
 	}

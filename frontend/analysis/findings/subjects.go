@@ -67,7 +67,7 @@ type subject struct {
 	// standsIn is set for inner spans whose failures count in place of the spans around them.
 	standsIn bool
 	classes  []derived.Class
-	// failedStreams has those of the points whose spans are streams, and have all failed.
+	// failedStreams has those of the points whose spans are streams or as long, and have all failed.
 	failedStreams []rollups.Point
 	// succeeds is set if some spans are ok. unopened is set by addOpenedStreams, to the condition for the subject's own spans.
 	succeeds bool

@@ -31,6 +31,7 @@ type step struct {
 	attributes    map[string]any
 	version       string
 	scope         string
+	traceState    string
 	exception     string           // the message of one that it records
 	stack         string           // of that exception
 	events        []map[string]any // evaluations of flags
@@ -170,7 +171,7 @@ func (w *world) add(s *step, service string, parent pcommon.SpanID, spans *uint6
 		batch = testspans.New()
 	}
 	out := batch.Join(testspans.Span{Trace: testspans.TraceID(w.traces), ID: testspans.ID(*spans), Parent: parent, Service: service, Version: s.version, Scope: s.scope, Resource: s.resource,
-		Name: s.name, Kind: pick(w.noKinds, ptrace.SpanKindUnspecified, s.kind), Start: start,
+		Name: s.name, Kind: pick(w.noKinds, ptrace.SpanKindUnspecified, s.kind), Start: start, TraceState: s.traceState,
 		Status: testspans.ErrorIf(s.message != ""), Message: s.message, Attributes: s.attributes})
 	if s.linked {
 		link := out.Links().AppendEmpty()
@@ -219,7 +220,8 @@ func (w *world) find(causes bool) []*Finding {
 	for _, f := range a.Findings {
 		w.t.Log(f.Severity, f.Summary)
 		checkSeverity(w.t, f)
-		needsExample := causes && f.Kind != Silent && f.Calls > 0
+		leavesNoSpan := f.Provisional && len(f.Conditions) > 0 && f.Conditions[0].Hang != nil && !f.Conditions[0].Hang.HasOrphans()
+		needsExample := causes && f.Kind != Silent && f.Calls > 0 && !leavesNoSpan
 		if needsExample && f.Example == nil {
 			w.t.Errorf("no example: %s", f.Selection)
 		}

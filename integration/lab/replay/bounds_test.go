@@ -21,6 +21,19 @@ func TestDeadGatewayPages(t *testing.T) {
 	}
 }
 
+// Of the hangs that must page, 95 % do so in time, with their severity and the right blame, and nine of ten page only
+// once. The bounds are rounded up to whole faults.
+func TestHangsPage(t *testing.T) {
+	s := scoresOf(t, Hangs, 1).Total
+	allowed := func(oneIn float64) int { return int(math.Ceil(float64(s.Must) / oneIn)) }
+	if 4*s.Must < 3*s.Harmful {
+		t.Fatalf("only %d of %d hangs demand a page", s.Must, s.Harmful)
+	}
+	if s.Must-min(s.InTime, s.Severe) > allowed(20) || s.Harmful-s.Blamed > allowed(20) || s.Must-s.Once > allowed(10) {
+		t.Errorf("%+v", s)
+	}
+}
+
 // At most 5 % of the harmless events page, apart from the limits of absence. The bound is rounded up to whole events.
 func TestHarmlessEventsSeldomPage(t *testing.T) {
 	for _, times := range []int{1, 5} {

@@ -26,6 +26,7 @@ type harm func(o outcome, usual time.Duration) bool
 
 func failed(o outcome, _ time.Duration) bool   { return o.failed }
 func unserved(o outcome, _ time.Duration) bool { return o.unserved }
+func hung(o outcome, _ time.Duration) bool     { return o.took >= 10*time.Second }
 func waited(o outcome, _ time.Duration) bool   { return o.wait > time.Minute }
 
 // delayed leaves out the operations that are slow by design.
@@ -44,6 +45,8 @@ var demands = []struct {
 	lasts, within    time.Duration
 	severity         findings.Severity
 }{
+	{hung, 0.9, 15, 5 * time.Minute, 5 * time.Minute, findings.Critical}, // the last requests are released sooner
+	{hung, 0.25, 45, 8 * time.Minute, 8 * time.Minute, findings.Major},
 	{failed, nearlyAll, 10, 3 * time.Minute, 200 * time.Second, findings.Critical},
 	{failed, 0.5, 10, 4 * time.Minute, 4 * time.Minute, findings.Major},
 	{delayed, nearlyAll, 10, 4 * time.Minute, 4 * time.Minute, findings.Major},

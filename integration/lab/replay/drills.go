@@ -16,6 +16,7 @@ type drill struct {
 const (
 	Faults       = "faults"
 	DeadGateways = "dead-gateways"
+	Hangs        = "hangs"
 	HarmlessOnes = "harmless"
 	// AbsenceLimits has harmless events that no spans tell from a fault. No bound applies to them.
 	AbsenceLimits = "limits-of-absence"
@@ -37,6 +38,14 @@ var drills = []drill{
 	{"dead-fifth-time", DeadGateways, func(s *scene) { s.fiveTimes(s.deadGateway) }},
 	{"dead-after-surge", DeadGateways, deadAfterSurge},
 
+	{"hung-pod", Hangs, hungPod},
+	{"silent-pod", Hangs, silentPod},
+	{"hung-service", Hangs, hungService},
+	{"hung-route", Hangs, hungRoute},
+	{"hang-with-timeout", Hangs, hangWithTimeout},
+	{"worker-after-quiet", Hangs, workerAfterQuiet},
+	{"worker-after-outage", Hangs, workerAfterOutage},
+
 	{"blip", HarmlessOnes, func(s *scene) { s.blip(3 * time.Second) }},
 	{"short-outage", HarmlessOnes, func(s *scene) { s.blip(longestBlip) }},
 	{"warm-up", HarmlessOnes, warmUp},
@@ -47,6 +56,9 @@ var drills = []drill{
 	{"late-collector", HarmlessOnes, lateCollector},
 	{"lost-minute", HarmlessOnes, func(s *scene) { s.lose(s.first(1, 1), s.oneOf(gateway, catalog, mailer)) }},
 	{"lost-spans", HarmlessOnes, func(s *scene) { s.lose(s.first(4, 6), s.oneOf(gateway, catalog)) }},
+	{"lost-pod", HarmlessOnes, lostPod},
+	{"full-exporter", HarmlessOnes, fullExporter},
+	{"scale-in", HarmlessOnes, scaleIn},
 	{"tail-sampler", HarmlessOnes, tailSampler},
 	{"renamed-service", HarmlessOnes, renamedService},
 	{"renamed-route", HarmlessOnes, renamedRoute},
@@ -242,10 +254,10 @@ func crawler(s *scene) {
 	s.event(p)
 }
 
-// hold makes the spans of a period arrive at another time, if their service is one of some.
-func (s *scene) hold(p period, arrival time.Time, isHeld func(service string) bool) *Fault {
-	s.arrival = func(service string, end time.Time) time.Time {
-		if isHeld(service) && p.has(end) {
+// hold makes the spans of a period arrive at another time, if their pod is one of some.
+func (s *scene) hold(p period, arrival time.Time, isHeld func(pod) bool) *Fault {
+	s.arrival = func(from pod, end time.Time) time.Time {
+		if isHeld(from) && p.has(end) {
 			return arrival
 		}
 		return end
@@ -254,17 +266,17 @@ func (s *scene) hold(p period, arrival time.Time, isHeld func(service string) bo
 }
 
 func (s *scene) lose(p period, lost string) *Fault {
-	return s.hold(p, time.Time{}, func(service string) bool { return service == lost })
+	return s.hold(p, time.Time{}, func(from pod) bool { return from.service == lost })
 }
 
 func lateService(s *scene) {
 	p := s.first(2, 6)
 	late := s.oneOf(gateway, catalog)
-	s.hold(p, p.until, func(service string) bool { return service == late })
+	s.hold(p, p.until, func(from pod) bool { return from.service == late })
 }
 
 func (s *scene) holdAll(p period) *Fault {
-	return s.hold(p, p.until, func(string) bool { return true })
+	return s.hold(p, p.until, func(pod) bool { return true })
 }
 
 // lateCollector holds all spans for less than three minutes. After that, nothing tells it from a dead gateway.

@@ -66,14 +66,17 @@ type request struct {
 	took             time.Duration
 	// messages are sent if the request succeeds.
 	messages []delivery
+	// stepIn is the service in which it begins with a step, and killed the one that never ends its server span.
+	stepIn, killed string
 	// unserved is set if the request never reaches the entry, and unsampled if its trace is dropped.
 	unserved, unsampled bool
 }
 
 // delivery says what happens to a message. All attempts but the last fail.
 type delivery struct {
-	wait     time.Duration
-	attempts int
+	// took is added to the usual time of an attempt.
+	wait, took time.Duration
+	attempts   int
 }
 
 func (r *request) fails() bool { return r.status >= http.StatusInternalServerError }
@@ -131,7 +134,7 @@ type exporter struct {
 	// interval is the time between two pushes.
 	interval time.Duration
 	// arrival says when a span that ends at some time reaches Clew. It returns the zero time for one that is lost.
-	arrival func(service string, end time.Time) time.Time
+	arrival func(from pod, end time.Time) time.Time
 
 	batches map[time.Time]*batch
 	trace   pcommon.TraceID
@@ -166,8 +169,7 @@ func (e *exporter) serve(r *request) {
 	binary.BigEndian.PutUint64(e.trace[:], e.rng.Uint64())
 	binary.BigEndian.PutUint64(e.trace[8:], e.rng.Uint64())
 	entry := pod{service: r.entry, version: "1"}
-	root := e.add(entry, ptrace.SpanKindServer, r.route, pcommon.SpanID{}, r.at, r.took+4*hopTime)
-	r.describe(root)
+	root := e.answer(r, entry, pcommon.SpanID{}, r.at, r.took+4*hopTime)
 	if r.customer != "" {
 		root.Attributes().PutStr("customer.id", r.customer)
 	}
@@ -180,11 +182,31 @@ func (e *exporter) serve(r *request) {
 	call.Attributes().PutStr("server.address", r.backend)
 
 	backend := pod{r.backend, r.version, r.pod}
-	served := e.add(backend, ptrace.SpanKindServer, r.route, call.SpanID(), r.at.Add(2*hopTime), r.took)
-	r.describe(served)
+	served := e.answer(r, backend, call.SpanID(), r.at.Add(2*hopTime), r.took)
 	for _, d := range r.sent() {
 		e.deliver(d, e.add(backend, ptrace.SpanKindProducer, "send "+kioskQueue, served.SpanID(), r.at.Add(r.took), hopTime))
 	}
+}
+
+// answer adds the server span of a request in a pod, and its step.
+func (e *exporter) answer(r *request, in pod, parent pcommon.SpanID, start time.Time, took time.Duration) ptrace.Span {
+	var s ptrace.Span
+	if r.killed == in.service {
+		s = ptrace.NewSpan()
+		s.SetSpanID(e.spanID())
+	} else {
+		s = e.add(in, ptrace.SpanKindServer, r.route, parent, start, took)
+	}
+	r.describe(s)
+	if r.stepIn == in.service {
+		e.add(in, ptrace.SpanKindInternal, "check session", s.SpanID(), start, hopTime/2)
+	}
+	return s
+}
+
+func (e *exporter) spanID() (id pcommon.SpanID) {
+	binary.BigEndian.PutUint64(id[:], cmp.Or(e.rng.Uint64(), 1))
+	return id
 }
 
 // describe sets the attributes and the status of an HTTP span.
@@ -214,7 +236,7 @@ func (e *exporter) deliver(d delivery, sent ptrace.Span) {
 	describe(sent, "send")
 	at := sent.EndTimestamp().AsTime().Add(d.wait)
 	for left := d.attempts; left > 0; left-- {
-		attempt := e.add(pod{service: mailer, version: "1"}, ptrace.SpanKindConsumer, "process "+kioskQueue, sent.SpanID(), at, about(e.rng, 30*time.Millisecond))
+		attempt := e.add(pod{service: mailer, version: "1"}, ptrace.SpanKindConsumer, "process "+kioskQueue, sent.SpanID(), at, d.took+about(e.rng, 30*time.Millisecond))
 		describe(attempt, "process")
 		if left > 1 {
 			attempt.Status().SetCode(ptrace.StatusCodeError)
@@ -229,16 +251,14 @@ func (e *exporter) add(p pod, kind ptrace.SpanKind, name string, parent pcommon.
 	end := start.Add(took)
 	received := end
 	if e.arrival != nil {
-		received = e.arrival(p.service, end)
+		received = e.arrival(p, end)
 	}
 	if !received.IsZero() {
 		received = received.Truncate(e.interval).Add(e.interval)
 	}
-	var id pcommon.SpanID
-	binary.BigEndian.PutUint64(id[:], cmp.Or(e.rng.Uint64(), 1))
 	s := e.spansOf(p, received).AppendEmpty()
 	s.SetTraceID(e.trace)
-	s.SetSpanID(id)
+	s.SetSpanID(e.spanID())
 	s.SetParentSpanID(parent)
 	s.SetName(name)
 	s.SetKind(kind)

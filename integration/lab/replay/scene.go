@@ -27,7 +27,7 @@ type scene struct {
 
 	added   []*request
 	changes []func(*request)
-	arrival func(service string, end time.Time) time.Time
+	arrival func(from pod, end time.Time) time.Time
 	faults  []Fault
 	// spell, if set, is the length of the first spell of a fault that has several. That one decides what it demands.
 	spell time.Duration

@@ -1,0 +1,145 @@
+package conditions
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
+)
+
+// A pod that is removed leaves its requests to the others, and one whose spans are lost still shows in the spans of its
+// callers and callees. A pod that hangs takes its share of the requests out of all of them.
+
+// podKeys name a process, in order of preference.
+var podKeys = []string{semconv.K8sPod, semconv.HostName, semconv.ServiceInstance}
+
+var podFields = "resource." + strings.Join(podKeys, ", resource.")
+
+// pod is a value of one of podKeys. The zero value stands for the processes that have none.
+type pod struct{ key, name string }
+
+func podOf(valueOf func(key int) string) pod {
+	for i, key := range podKeys {
+		if name := valueOf(i); name != "" {
+			return pod{key, name}
+		}
+	}
+	return pod{}
+}
+
+// podRates has the requests that a pod finishes in a minute, before a fall and during it.
+type podRates struct {
+	before, during float64
+	// atFirst is the same for the first minutes of a new fall. An autoscaler removes a pod well after the demand has gone.
+	atFirst float64
+	// expected is the stored requests that it should have during the fall. isProbed is set if it answers probes then.
+	expected float64
+	isProbed bool
+}
+
+type podCounts map[rollups.Node]map[pod]podRates
+
+func (h *hangCheck) readPods(ctx context.Context) (podCounts, error) {
+	all := podCounts{}
+	during := h.whole()
+	windows := []minutes{h.before, during}
+	if first := (minutes{h.fall.From + 2, h.fall.From + 4}); h.known == nil && first.to < during.to {
+		windows = append(windows, first)
+	}
+	for _, in := range windows {
+		r := rollups.Request{From: in.from, To: in.to, Step: uint32(in.length()), By: traffic.ByService | traffic.ByReason, Services: h.services}
+		r.Narrow, r.NoOutgoing, r.MaxBytes = true, true, batchBytes
+		for _, key := range podKeys {
+			r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfResource, Key: key})
+		}
+		series, err := h.read(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		for i := range series {
+			s := &series[i]
+			n := traffic.CallerOf(&s.Key)
+			values := append(s.AttributeValues(), make([]string, len(podKeys))...)
+			p := podOf(func(key int) string { return values[key] })
+			rates := all[n][p]
+			switch stored, _ := s.Points[0].Stored(); {
+			case s.Role == derived.RoleProbe && in == during:
+				rates.isProbed = true
+			case typeOf(&s.Key) != Operation:
+				continue
+			case in == during:
+				rates.during += s.Points[0].Calls / in.length()
+			case in != h.before:
+				rates.atFirst += s.Points[0].Calls / in.length()
+			default:
+				rates.before += s.Points[0].Calls / in.length()
+				rates.expected += stored / in.length() * during.length()
+			}
+			if all[n] == nil {
+				all[n] = map[pod]podRates{}
+			}
+			all[n][p] = rates
+		}
+	}
+	return all, nil
+}
+
+// podLoss has the requests that a minute of a service lacks: in its silent pods, and in the rest.
+type podLoss struct {
+	Hang
+	silent, rest float64
+	// left is the requests that the rest still finishes. answers is set if a silent pod answers probes.
+	left    float64
+	answers bool
+}
+
+func (all podCounts) lossOf(n rollups.Node) podLoss {
+	loss := podLoss{Service: n, AreSilent: true}
+	for p, rates := range all[n] {
+		if p.name == "" || rates.expected < minHanging || max(rates.atFirst, rates.during) > leftShare*rates.before {
+			loss.rest += rates.before - rates.during
+			loss.left += rates.during
+			continue
+		}
+		loss.silent += rates.before - rates.during
+		loss.answers = loss.answers || rates.isProbed
+		loss.PodKey = max(loss.PodKey, p.key)
+		loss.Pods = append(loss.Pods, p.name)
+	}
+	slices.Sort(loss.Pods)
+	return loss
+}
+
+// isOfPods reports whether some pods are silent while the others go on as before.
+func (l *podLoss) isOfPods() bool {
+	return l.Pods != nil && l.left > max(l.rest, 0) && math.Abs(l.rest) <= l.silent/2
+}
+
+// silent returns the hang that silent pods show, or nil. It takes a second sign: orphans, probes that the pods still
+// answer, or a service without silent pods that lacks the same requests. For a callee's pods that is the entry.
+func (all podCounts) silent(entry rollups.Node, hasOrphans bool) *Hang {
+	own := all.lossOf(entry)
+	isSure := hasOrphans || own.answers
+	var worst podLoss
+	for _, n := range slices.SortedFunc(maps.Keys(all), rollups.Node.Compare) {
+		loss := all.lossOf(n)
+		isSure = isSure || loss.Pods == nil && loss.rest >= own.silent/2
+		if loss.isOfPods() && loss.silent > worst.silent {
+			worst = loss
+		}
+	}
+	switch {
+	case own.isOfPods() && isSure:
+		return &own.Hang
+	case own.Pods == nil && worst.Pods != nil:
+		return &worst.Hang
+	}
+	return nil
+}
