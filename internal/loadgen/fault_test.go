@@ -18,7 +18,7 @@ func TestPlainTrafficStays(t *testing.T) {
 	}
 	cfg := DefaultConfig()
 	cfg.Spans, cfg.PausedTraces = 20_000, 0.01
-	if got := fmt.Sprintf("%x", hash(t, cfg)); got != "9098201e3ac173e7018a3b23a438ae1f6a21e1ecef64b74f63254b2dcdc5f1a1" {
+	if got := fmt.Sprintf("%x", hash(t, cfg)); got != "4828cb7503a704932705cfaa11f6f80a19c53e4b65e6a9d4cde378980905f3ef" {
 		t.Errorf("the traffic has changed: %s", got)
 	}
 }

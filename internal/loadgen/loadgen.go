@@ -182,8 +182,8 @@ type Generator struct {
 	end        uint64 // of the traffic; see endOf
 	retried    chance
 	again      retryHeap
-	lost       random            // chooses what is retried
-	producers  [256]producerSpan // ring buffer of the most recent producer spans
+	lost       random          // chooses what is retried
+	producers  [8]producerSpan // a ring of the newest; with more, the consumer that links to them would seem to lag
 	producerAt int
 
 	ready    []Request // encoded but not returned yet

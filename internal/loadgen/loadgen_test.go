@@ -2,10 +2,12 @@ package loadgen
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"math"
 	"testing"
 	"time"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
 	coltracepb "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
@@ -385,5 +387,35 @@ func BenchmarkNew(b *testing.B) {
 		if _, err := New(DefaultConfig()); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+// A link to an old message looks like lag. The shop sends about 20 messages a minute at this rate.
+func TestBatchesLinkToRecentMessages(t *testing.T) {
+	cfg := DefaultConfig()
+	cfg.Spans, cfg.SpansPerSecond = 100_000, 100
+	sentAt := map[uint64]uint64{}
+	cfg.Watch = func(s *Span) { sentAt[s.ID] = s.End }
+	var links, old int
+	each(t, cfg, func(r Request) {
+		td, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(r.Body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, resource := range td.ResourceSpans().All() {
+			for _, scope := range resource.ScopeSpans().All() {
+				for _, s := range scope.Spans().All() {
+					for _, link := range s.Links().All() {
+						links++
+						if id := link.SpanID(); uint64(s.StartTimestamp()) > sentAt[binary.BigEndian.Uint64(id[:])]+60e9 {
+							old++
+						}
+					}
+				}
+			}
+		}
+	})
+	if links == 0 || 20*old > links {
+		t.Errorf("%d of %d links are to messages from over a minute before", old, links)
 	}
 }

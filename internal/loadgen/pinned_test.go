@@ -33,9 +33,9 @@ func TestPinnedBytes(t *testing.T) {
 		t.Skip("other architectures round floating-point expressions differently")
 	}
 	want := map[string]string{
-		"plain": "9ade51f3211ef6810acdb162",
-		"paced": "88f492eee8e2e09e3a05ae52",
-		"fleet": "a7e40340f8d76de477aed5a0",
+		"plain": "4feb5bcb71db28123e4fea48",
+		"paced": "3ffb1e0b4b0f7c2d3b77d113",
+		"fleet": "88602fc0d30120ff25dff363",
 	}
 	for name, cfg := range variants() {
 		h := sha256.New()

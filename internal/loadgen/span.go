@@ -117,7 +117,7 @@ func (g *Generator) appendEvent(b []byte, name string, attributes program, s *sp
 	return appendField(b, tagEvent, e)
 }
 
-// appendLinks links to two to nine earlier producers, if there were any.
+// appendLinks links to two to nine of the newest producers, if there were any.
 func (g *Generator) appendLinks(b []byte) []byte {
 	have := min(g.producerAt, len(g.producers))
 	if have == 0 {
