@@ -117,17 +117,16 @@ func queueOf(at func(minute int) (taken, wait float64)) *Entry {
 	return e
 }
 
-// The shortest of a few scattered waits exceeds a minute now and then.
+// The shortest of a few scattered waits exceeds a minute now and then, even if it is mostly below half a minute.
 func TestScatteredWaitsAreNoLag(t *testing.T) {
-	found := 0
-	eachSeed(t, seeds, func(rng *rand.Rand, _ float64) bool {
-		e := queueOf(func(int) (float64, float64) { return 10, 85 * min(rng.Float64(), rng.Float64()) })
-		e.prepare()
-		found += len(Step(e, Lag, e.minute(len(e.Minutes)-1), nil, Settings{}))
-		return true
-	})
-	if found > seeds/2 {
-		t.Errorf("%d queues of two hours have %d conditions", seeds, found)
+	for _, meanWait := range []float64{8, 12, 16, 25} {
+		withLag := eachSeed(t, seeds, func(rng *rand.Rand, _ float64) bool {
+			e := queueOf(func(int) (float64, float64) { return 10, meanWait * rng.ExpFloat64() })
+			return len(Step(e, Lag, origin+1, nil, Settings{})) > 0
+		})
+		if withLag > 3 {
+			t.Errorf("%g s on average: %d of %d queues have a condition in two hours", meanWait, withLag, seeds)
+		}
 	}
 }
 

@@ -39,6 +39,9 @@ type Entry struct {
 	// Partial is set if some spans could not be read. Then no condition ends, and nothing counts as missing.
 	Partial bool
 
+	// among is the number of entries that share the risk of a page by chance. Each service has an equal part of that
+	// risk, so this is the number of services with entries times that of the entries in this one.
+	among int
 	// isOutside is set for a Service if no traced service would show that its requests are lost.
 	isOutside bool
 	// isPart is set if the sum of its service includes the entry. The sum has the conditions of those in ofParts.

@@ -21,9 +21,9 @@ type row struct {
 const (
 	// minRefusedShare is the least share of each row for refusals, which clients cause all the time.
 	minRefusedShare = 0.2
-	// Against chance, a row needs minHarmed more stored requests than usual, and a log-likelihood ratio of minEvidence.
+	// Against chance, a row needs minHarmed more stored requests than usual, and evidence: see isBeyondChance.
 	minHarmed   = 5
-	minEvidence = 8
+	minEvidence = 6
 	// A blip has blipShare of two minutes. A longer window needs minRestEvidence without its worst two.
 	blipShare       = 0.25
 	minRestEvidence = 3.5
@@ -144,6 +144,16 @@ func (h *harmRule) evidence(sum *harm, usual *Baseline) (sure, added float64) {
 	return significance.Evidence(x, n, expected*usual.Stored, usual.Stored), x - expected*n
 }
 
+// isBeyondChance reports whether some evidence is more than all tests of an environment would give by chance.
+//
+// Chance gives one test an evidence e less than once in exp(e) times, however thin its baseline is, because the evidence
+// treats that as a sample too. Each minute with a request is a test, in each entry. With the logarithm of their number
+// added, the risk is the same for any environment. Neighbouring tests overlap, so it comes to about one page in a year.
+func (h *harmRule) isBeyondChance(sure float64, now int) bool {
+	minutes := h.sum(now-History, now, func(m *Minute) float64 { return min(m.StoredCalls, 1) })
+	return sure >= minEvidence+math.Log(minutes*float64(max(h.among, 1)))
+}
+
 func (h *harmRule) fire(restart, now int) *Condition {
 	if h.Minutes[now-1].Calls == 0 {
 		return nil
@@ -161,7 +171,7 @@ func (h *harmRule) fire(restart, now int) *Condition {
 		firsts = append(firsts, h.firstBadMinute(r, restart, now, usual))
 	}
 	if h.signal == Failed {
-		firsts = append(firsts, h.firstOfFailedRuns(restart, now), h.firstOfBusyOutage(now))
+		firsts = append(firsts, h.firstOfFailedRuns(restart, now, usual), h.firstOfBusyOutage(now))
 	}
 	var withExcuse *Condition
 	for _, first := range slices.DeleteFunc(firsts, func(first int) bool { return first < 0 }) {
@@ -222,7 +232,7 @@ func (h *harmRule) firstBadMinute(r row, restart, now int, usual *Baseline) int 
 		return -1
 	}
 	sure, added := h.evidence(&sum, usual)
-	if sure < minEvidence || added < minHarmed || h.mayBeBlip(r, sum, &worstPair, usual) {
+	if added < minHarmed || !h.isBeyondChance(sure, now) || h.mayBeBlip(r, sum, &worstPair, usual) {
 		return -1
 	}
 	return first
@@ -241,7 +251,7 @@ func (h *harmRule) mayBeBlip(r row, sum harm, worstPair *harm, usual *Baseline) 
 
 // firstOfFailedRuns is for an entry that has too few requests for the rows. It returns the minute since which all have
 // failed, if those are enough, or -1.
-func (h *harmRule) firstOfFailedRuns(restart, now int) int {
+func (h *harmRule) firstOfFailedRuns(restart, now int, usual *Baseline) int {
 	least := float64(minHarmed)
 	if h.Type == Job {
 		least = minFailedRuns
@@ -257,11 +267,19 @@ func (h *harmRule) firstOfFailedRuns(restart, now int) int {
 			minutes++
 			failures += one.Errors / h.scaleOf(&one).Good // a sampler may have dropped the successes
 		}
-		if minutes >= minFailedRuns && failures >= least {
+		if minutes >= minFailedRuns && failures >= least && !h.mayBeBadLuck(i, now, usual) {
 			return i
 		}
 	}
 	return -1
+}
+
+// mayBeBadLuck reports whether an entry fails now and then, and too few requests have failed in a row to rule that out.
+func (h *harmRule) mayBeBadLuck(first, now int, usual *Baseline) bool {
+	run := h.harmIn(first, now, usual)
+	sure, _ := h.evidence(&run, usual)
+	earlier := h.lastMinutes(History, h.born, first, calm, func(m *Minute) float64 { return m.Errors })
+	return mean(earlier) > 0 && !h.isBeyondChance(sure, now)
 }
 
 // firstOfBusyOutage returns the last minute if half of its requests have failed, and half of those in the running one,

@@ -25,6 +25,7 @@ func TestBoundsForFaults(t *testing.T) {
 		"all fail, busy":    {shape{perMinute: 60, failing: 0.01}, shape{perMinute: 60, failing: 1}, 130, 0.98},
 		"all fail, new":     {shape{}, shape{perMinute: 10, failing: 1}, 200, 0.98},
 		"half fail":         {shape{perMinute: 10}, shape{perMinute: 10, failing: 0.5}, 240, 0.95},
+		"half fail, flaky":  {shape{perMinute: 10, failing: 0.04}, shape{perMinute: 10, failing: 0.5}, 420, 0.95},
 		"all take 1 s more": {shape{perMinute: 10}, shape{perMinute: 10, delay: 1}, 240, 0.95},
 		"a tenth fail":      {shape{perMinute: 100, failing: 0.01}, shape{perMinute: 100, failing: 0.1}, 360, 0.95},
 		"all are refused":   {shape{perMinute: 12, refused: 0.02}, shape{perMinute: 12, refused: 1}, 240, 0.95},
@@ -118,21 +119,52 @@ func steady(rng *rand.Rand, days int, perMinute, failing float64) *Entry {
 	return e
 }
 
+// Thin routes with some percent of failures come nearest to the bound of one page a year for a whole environment. Such an
+// entry by itself may use all of that risk, and one among a hundred only its part.
 func TestSteadyFailuresSeldomPage(t *testing.T) {
-	trials := 10
+	const days = 10
+	trials := 20
 	if effort.AtLeast(t, effort.Full) {
 		trials = seeds
 	}
-	for _, perMinute := range []float64{3, 20, 100} {
-		pages := 0
-		eachSeed(t, trials, func(rng *rand.Rand, _ float64) bool {
-			pages += len(Step(steady(rng, 10, perMinute, 0.01), Failed, origin+1, nil, Settings{}))
-			return true
-		})
-		t.Logf("%g a minute: %d pages in %d times 10 days", perMinute, pages, trials)
-		if pages > trials {
+	for _, among := range []int{1, 100} {
+		pages, years := 0, 0.0
+		for _, usual := range []shape{{perMinute: 1, failing: 0.04}, {perMinute: 5, failing: 0.04}, {perMinute: 5, failing: 0.09}, {perMinute: 20, failing: 0.01}} {
+			eachSeed(t, trials, func(rng *rand.Rand, _ float64) bool {
+				e := steady(rng, days, usual.perMinute, usual.failing)
+				e.among = among
+				pages += len(Step(e, Failed, origin+1, nil, Settings{}))
+				years += days / 365.0
+				return true
+			})
+		}
+		expected := years / float64(among)
+		if t.Logf("among %d: %d pages in %.1f years", among, pages, years); float64(pages) > expected+4*math.Sqrt(expected)+1 {
 			t.Fail()
 		}
+	}
+}
+
+// A job that fails in 4 % of its runs fails three times in a row every 11 days.
+func TestFlakyJobPagesOnlyWhenItBreaks(t *testing.T) {
+	const trials, days, broken = 20, 10, 10
+	byChance := 0
+	timely := eachSeed(t, trials, func(rng *rand.Rand, _ float64) bool {
+		e := &Entry{Type: Job, First: origin, Minutes: make([]Minute, days*day), among: 20}
+		breaks := len(e.Minutes) - broken
+		for i := range e.Minutes {
+			run := rollups.Point{Calls: 1}
+			if i >= breaks || rng.Float64() < 0.04 {
+				run.Errors = 1
+			}
+			e.Minutes[i].AddPoint(&run)
+		}
+		found := Step(e, Failed, origin+1, nil, Settings{})
+		byChance += len(found) - 1
+		return len(found) > 0 && found[len(found)-1].Fired > e.minute(breaks)
+	})
+	if byChance > 1 || timely < trials {
+		t.Errorf("%d pages by chance in %d days, and %d of %d breaks page", byChance, trials*days, timely, trials)
 	}
 }
 

@@ -77,6 +77,8 @@ type judge struct {
 	reader *traffic.Reader
 	first  rollups.Minute // of the replay
 	survey *survey
+	// services is the number of those that may have entries.
+	services int
 
 	// isPartial is set if some of the newest spans cannot be read.
 	isPartial bool
@@ -163,6 +165,7 @@ func (j *judge) judgeServices(ctx context.Context) {
 		}
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return name == j.Ignored })
+	j.services = len(names)
 	for size := batchServices; len(names) > 0; {
 		batch := names[:min(size, len(names))]
 		series, err := j.readMinutes(ctx, batch)
@@ -224,6 +227,7 @@ func (j *judge) judgeService(ctx context.Context, entries []*Entry) {
 	j.addHangs(ctx, entries)
 	for _, e := range entries {
 		e.prepare()
+		e.among = j.services * len(entries)
 		for _, signal := range signalsOf[e.Type] {
 			r := runReplay(e, signal, j.From, j.Known, j.Settings)
 			if e.isPart {

@@ -52,8 +52,9 @@ func (l lag) above(long, usual float64, restart, now int) *Condition {
 	}
 	// The message that has waited so long was sent some minutes before.
 	c := &Condition{Since: l.minute(max(first-int(waits[0]/60), restart))}
-	// A few messages may all be scheduled ones.
-	hasBegun := l.wasPrompt(usual, first) && l.sum(first, now, storedRequests) >= minUntaken
+	// A few messages may all be scheduled ones. Waits that are scattered anyway may be long for a minute or two by chance.
+	isSure := len(waits) >= busyMinutes || l.wasPrompt(promptWait, first)
+	hasBegun := isSure && l.wasPrompt(usual, first) && l.sum(first, now, storedRequests) >= minUntaken
 	switch {
 	case hasBegun && rises(busyMinutes), len(waits) >= risingMinutes && rises(risingMinutes):
 	case hasBegun:

@@ -9,7 +9,7 @@ import (
 // This file follows failed, refused and slow requests after a page: whether they go on, get worse, or are over.
 
 const (
-	// clearEvidence is higher than minEvidence, because harm that lasts for days must not end by chance.
+	// clearEvidence is high, because harm that lasts for days must not end by chance.
 	clearEvidence = 15.0
 	// Harm has stopped after so many good requests that minSpared of them would have been harmed.
 	minSpared = 3

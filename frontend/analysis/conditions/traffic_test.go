@@ -13,6 +13,8 @@ import (
 
 const (
 	seeds = 100
+	// fleetEntries is the size of the environment for which docs/paging.md gives its times.
+	fleetEntries = 100
 	// origin is the minute 0 of the tests. Their traffic begins an hour later, as after Clew's first start.
 	origin rollups.Minute = 29_000_000
 	begins                = 60 * hour
@@ -50,7 +52,7 @@ func requestsOf(rng *rand.Rand, end, most float64, at func(second float64) shape
 
 // entryAt returns the counts from a minute on, as they are at a second. Spans arrive five seconds after their end.
 func entryAt(t Type, all []arrival, from int, now float64) *Entry {
-	e := &Entry{Type: t, Service: "web", First: origin + rollups.Minute(from), Minutes: make([]Minute, int(now/60)-from+1)}
+	e := &Entry{Type: t, Service: "web", First: origin + rollups.Minute(from), Minutes: make([]Minute, int(now/60)-from+1), among: fleetEntries}
 	for _, r := range all {
 		if r.at < 60*float64(from) || r.at+r.seconds+5 > now {
 			continue
