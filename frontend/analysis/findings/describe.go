@@ -129,6 +129,8 @@ func hashOf(texts ...string) string {
 // origin returns "" if it is not known, or if the group is about counts.
 func (g *group) origin() Origin {
 	switch lead := g.lead(); {
+	case g.isMachineStall:
+		return ""
 	case lead.blamed().Name != "" && lead.blamed().Kind == rollups.Service:
 		return Wait
 	case lead.blamed().Name != "":

@@ -58,7 +58,7 @@ func factsOf(f *Finding) *Facts {
 	if g.site != nil {
 		return siteFacts(f)
 	}
-	return &Facts{
+	facts := &Facts{
 		Title:    g.withLoss(title(f)),
 		Measured: g.measuredWords(f),
 		Opening:  opening(f),
@@ -69,6 +69,10 @@ func factsOf(f *Finding) *Facts {
 		IsEvent:  g.ending == endsAsPlanned,
 		OfWaits:  g.lead().apart == derived.RoleWait && !g.lead().isStream(),
 	}
+	if g.isMachineStall {
+		return g.machineStallFacts(facts)
+	}
+	return facts
 }
 
 // title names the route that people know. If the figures are those of a span within it, it says so.

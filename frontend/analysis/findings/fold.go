@@ -36,6 +36,8 @@ type group struct {
 	excuse  conditions.Excuse // why none of its conditions may wake anybody
 
 	site *blamedSite // nil unless it blames a node or a zone
+	// isMachineStall is set if several services were slow at the same moment. Its lead is only one of them.
+	isMachineStall bool
 
 	ending      ending
 	environment string // set if it has ended

@@ -15,6 +15,7 @@
 //	trace     []*episode              []*traced     sampling.go confirm.go traces.go split.go origins.go failures.go outcomes.go
 //	link      []*traced               []*linked     anchors.go timing.go links.go effects.go versions.go pools.go
 //	fold      []*linked               []*group      fold.go callers.go harm.go environment.go endings.go sites.go
+//	                                                moments.go
 //	join      []*group, conditions    []*ranked     join.go severity.go
 //	describe  []*ranked               []*Finding    describe.go queries.go measure.go explain.go examples.go quotes.go
 //	                                                statement.go requests.go facts.go sentences.go
@@ -218,7 +219,7 @@ func (f *finder) fold(ctx context.Context, fl *fleet, episodes []*linked, withSp
 	shareCallers(groups)
 	groups = f.withEndings(ctx, fl, fl.endsAmong(episodes), groups)
 	if withSpans {
-		groups = f.withSites(ctx, fl, groups)
+		groups = withMachineStalls(f.withSites(ctx, fl, groups))
 	}
 	return groups
 }

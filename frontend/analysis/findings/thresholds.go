@@ -200,6 +200,9 @@ const (
 	minHeadStartOfOtherError = 0.4
 )
 
+// A stall of a machine lasts up to a minute, so the middle half of its slow calls takes up to momentSeconds.
+const momentSeconds = 30
+
 // A fault reaches an operation if minWitnesses of its sampled calls do. One or two may be its usual failures.
 const minWitnesses = 3
 

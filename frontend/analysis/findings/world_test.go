@@ -131,6 +131,8 @@ type world struct {
 	rules   traffic.Rules
 	paging  conditions.Settings
 	traces  uint64
+	// finish, if set, returns when some work of a service ends that would take from start to end.
+	finish  func(service string, start, end time.Time) time.Time
 	pending *testspans.Batch
 }
 
@@ -182,6 +184,9 @@ func (w *world) add(s *step, service string, parent pcommon.SpanID, spans *uint6
 	}
 	out.SetFlags(pick[uint32](s.localParent, 0x100, 0))
 	end = start.Add(time.Duration(s.ms * 1e6 * math.Exp(w.rng.NormFloat64()/4)))
+	if w.finish != nil {
+		end = w.finish(service, start, end)
+	}
 	for _, c := range s.children {
 		if after := w.add(c, service, out.SpanID(), spans, end); c.kind != ptrace.SpanKindConsumer && !c.detached {
 			end = after

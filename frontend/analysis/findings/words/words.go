@@ -74,12 +74,14 @@ var Wordings = map[string]string{
 	"creeps":              "$1 ${has|had} gradually become $2 slower${ at the 3}${ for 4}",
 
 	// Nodes and zones.
-	"placeFails":  "Requests to $1 services ${fail|failed} because of $2 $3${ of cluster 4}",
-	"placeSlow":   "Requests to $1 services ${are|were} slow because of $2 $3${ of cluster 4}",
-	"placeDown":   "Requests to $1 services ${fail|failed} because $2 $3${ of cluster 4} ${is|was} down",
-	"failThere":   ": $1 of the calls there ${fail|failed}, and $2 elsewhere.",
-	"slowThere":   ": $1 of the calls there ${are|were} slow, and $2 elsewhere.",
-	"placeSilent": ": its pods ${send|sent} no spans, and calls to their services ${get|got} no answer.",
+	"placeFails":   "Requests to $1 services ${fail|failed} because of $2 $3${ of cluster 4}",
+	"slowAtOnce":   "$1 services ${are|were} slow at the same moment",
+	"machineStall": "Calls in $1 slowed down within the same seconds, so a machine that they share seems to have stalled.",
+	"placeSlow":    "Requests to $1 services ${are|were} slow because of $2 $3${ of cluster 4}",
+	"placeDown":    "Requests to $1 services ${fail|failed} because $2 $3${ of cluster 4} ${is|was} down",
+	"failThere":    ": $1 of the calls there ${fail|failed}, and $2 elsewhere.",
+	"slowThere":    ": $1 of the calls there ${are|were} slow, and $2 elsewhere.",
+	"placeSilent":  ": its pods ${send|sent} no spans, and calls to their services ${get|got} no answer.",
 
 	// Figures, and other evidence.
 	"noFigures":      ".",
