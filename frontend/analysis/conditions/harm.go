@@ -278,8 +278,12 @@ func (h *harmRule) firstOfFailedRuns(restart, now int, usual *Baseline) int {
 func (h *harmRule) mayBeBadLuck(first, now int, usual *Baseline) bool {
 	run := h.harmIn(first, now, usual)
 	sure, _ := h.evidence(&run, usual)
-	earlier := h.lastMinutes(History, h.born, first, calm, func(m *Minute) float64 { return m.Errors })
-	return mean(earlier) > 0 && !h.isBeyondChance(sure, now)
+	earlier := func(count func(*Minute) float64) float64 {
+		return mean(h.lastMinutes(History, h.born, first, calm, count))
+	}
+	failures := earlier(func(m *Minute) float64 { return m.Errors })
+	isExcusable := failures < 2*maxUsualFailures*earlier(requests)
+	return failures > 0 && isExcusable && !h.isBeyondChance(sure, now)
 }
 
 // firstOfBusyOutage returns the last minute if half of its requests have failed, and half of those in the running one,
