@@ -49,7 +49,7 @@ func TestEndedTroubleHasItsTimes(t *testing.T) {
 			drifting.took = 9 * time.Millisecond
 		}
 		calls = append(calls, slow, mixed, drifting,
-			siteCall{second: second, service: "has always failed", status: spans.ErrorIf(second%6 == 0)},
+			siteCall{second: second, service: "has always failed", status: spans.ErrorIf(second%9 == 0 || during)},
 			siteCall{second: second, service: "failed", status: spans.ErrorIf(during)},
 			siteCall{second: second, service: "failed twice", status: spans.ErrorIf(during || second/60 == again && second%6 == 0)},
 			siteCall{second: second, service: "fails", status: spans.ErrorIf(lately)},

@@ -38,7 +38,7 @@ func (s *state) knownConditions(from time.Time) (known []conditions.Condition) {
 		}
 	}
 	for i, c := range known {
-		known[i].Dismissed = s.find(func(r *record) bool { return !r.Dismissed && r.holds(c) }) == nil
+		known[i].Dismissed = s.find(func(r *record) bool { return !r.Dismissed && !r.isAbsorbed() && r.holds(c) }) == nil
 	}
 	return known
 }

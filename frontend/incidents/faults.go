@@ -69,8 +69,9 @@ func affectOtherCalls(a, b *findings.Finding) bool {
 		return slices.DeleteFunc(f.MinorConditions(), func(c conditions.Minor) bool { return c.IsSymptom })
 	}
 	// Whether a service that is gone shows in its own calls or in those of its callers depends on the minute.
-	isComparable := a.Incident == b.Incident && a.Dependency == b.Dependency && !a.EndsEnvironment && !b.EndsEnvironment
-	return isComparable && !shareSubject(origins(a), origins(b)) || differ(a.Statement, b.Statement) || anyCauses(a, b, findings.Cause.Excludes)
+	isInOnePlace := a.Incident == b.Incident && a.Dependency == b.Dependency && !a.EndsEnvironment && !b.EndsEnvironment
+	haveOtherOrigins := isInOnePlace && (a.Minor == nil) == (b.Minor == nil) && !shareSubject(origins(a), origins(b))
+	return haveOtherOrigins || differ(a.Operation, b.Operation) || differ(a.Statement, b.Statement) || anyCauses(a, b, findings.Cause.Excludes)
 }
 
 // shareSubject reports whether two lists have conditions of the same calls.

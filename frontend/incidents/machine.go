@@ -98,17 +98,16 @@ func (s *state) admit(found *findings.Finding, current map[*record]*findings.Fin
 	isOwnGap := !o.onDemand && (s.Downtime.explains(f, o.at) || s.Deleted.explains(f, o.at))
 	isPast := f.Until != 0 && (isOwnGap || o.onDemand || elapsed(f.Until, o.now()) > o.hold) // nobody is notified
 	r := s.find(func(r *record) bool { return r.returnsAs(f, o) })
+	isNew := !o.onDemand && (r == nil || !r.isOpen())
 	switch {
-	case r != nil:
+	case isNew && (f.Until == 0 && isOwnGap || f.Until != 0 && f.Until <= s.Dropped || o.mayNotHaveRead(f)):
+		return nil
+	case r != nil && (!isNew || isPast || s.open() < maxOpen):
 		isPast = isPast && !r.isOpen()
 		s.keepSpell(r)
 		r.Until = 0
 		r.replace(f, o)
-	case o.onDemand:
-		r = s.begin(f, o)
-	case f.Until == 0 && isOwnGap, f.Until != 0 && f.Until <= s.Dropped, o.mayNotHaveRead(f):
-		return nil
-	case isPast:
+	case o.onDemand, isPast:
 		r = s.begin(f, o)
 	default:
 		return s.beginWithinLimit(f, o)
@@ -213,16 +212,17 @@ func (s *state) endIfOver(r *record, f *findings.Finding, o *observation) {
 
 // endVanished resolves an incident that is no longer found, although it was never seen to end.
 func (s *state) endVanished(r *record, o *observation) {
-	host := s.find(func(other *record) bool { return other.tookIn(r) })
+	host := s.find(func(other *record) bool { return other.tookIn(r) && r.isEarlyViewOf(other) })
+	goesOn := func(other *record) bool { return other.tookIn(r) && other.end() == 0 && other.Quiet == 0 }
 	switch {
 	case r.Retracted, r.Reduced == Deleted:
 		r.resolve(Withdrawn)
 	case o.partial || o.cut || elapsed(r.Since, r.Lasted) >= normalAfter:
 		r.resolve(Expired)
-	case host != nil && r.isEarlyViewOf(host):
+	case host != nil:
 		r.MergedInto = host.ID
 		r.resolve(Merged)
-	case host != nil && host.end() == 0 && host.Quiet == 0:
+	case s.find(goesOn) != nil:
 		r.resolve(Merged)
 	case r.Finding.Kind == findings.Silent: // its calls have not returned, but may have been taken for moved
 		r.resolve(Expired)

@@ -307,8 +307,8 @@ func TestOutageThatReturnsMildly(t *testing.T) {
 	if i := r.listed(); i.Finding.Severity != findings.Critical || i.Finding.Counted == nil || minuteOf(i.Returned) != 6 {
 		t.Errorf("it returned at minute %g as %+v", minuteOf(i.Returned), i.Finding)
 	}
-	if r.Finding.Severity != findings.Minor {
-		t.Errorf("a dismissal would hold up to the severity %s", r.Finding.Severity)
+	if got := latestSeverity(r.Finding); got != findings.Minor {
+		t.Errorf("a dismissal would hold up to the severity %s", got)
 	}
 }
 

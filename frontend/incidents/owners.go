@@ -190,7 +190,7 @@ func (k *Keeper) Labelled(ctx context.Context, tenants tenant.ID, start, end tim
 		lacks.Add(more...)
 		for _, r := range found {
 			labels := k.withTenant(id, r.withOwner(r.labels()))
-			labels[receivers.SeverityLabel] = string(cmp.Or(r.worst, r.Finding.Severity))
+			labels[receivers.SeverityLabel] = string(r.Finding.Severity)
 			for _, form := range (&receivers.Details{Labels: labels, Affected: r.affected()}).Forms() {
 				all = append(all, Labelled{Labels: form.Labels, Since: r.Since, Until: cmp.Or(r.Until, r.Finding.Until)})
 			}

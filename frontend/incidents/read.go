@@ -71,7 +71,11 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 	environment, selected := frontend.EnvironmentOf(ctx)
 	mutes := k.mutesOf(ctx, id)
 	for _, stored := range s.Incidents {
-		if !stored.overlaps(asked) || !stored.isShown() || !stored.concerns(ctx, r.Service) || s.hasLaterSpellIn(stored, asked) {
+		if !stored.overlaps(asked) || !stored.isShown() || s.hasLaterSpellIn(stored, asked) {
+			continue
+		}
+		spells := append(s.spellsBefore(stored), stored)
+		if !slices.ContainsFunc(spells, func(spell *record) bool { return spell.concerns(ctx, r.Service) }) {
 			continue
 		}
 		f := stored.Finding
@@ -90,7 +94,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 		if selected && f.Environment == environment {
 			f.Environment = ""
 		}
-		if !stored.affects(team) {
+		if !slices.ContainsFunc(spells, func(spell *record) bool { return spell.affects(team) }) {
 			out.hide(f)
 			continue
 		}
@@ -116,7 +120,7 @@ func (s *state) isCrowded() bool {
 		since := time.UnixMilli(r.Finding.Since)
 		round, present := findings.Period{Start: since.Add(-overlap), End: since.Add(time.Minute)}, 0
 		for _, other := range s.Incidents {
-			if other.overlaps(round) {
+			if other.overlaps(round) && !other.isAbsorbed() {
 				present++
 			}
 		}

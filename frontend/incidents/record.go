@@ -73,8 +73,6 @@ type record struct {
 	Counts      *findings.Counts `json:"counts,omitempty"`
 	CountFailed bool             `json:"countFailed,omitempty"`
 
-	// worst is the highest severity of all spells. Only Keeper.list sets it.
-	worst findings.Severity
 	// standIns is the result of state.standInsOf. Only Keeper.list sets it.
 	standIns []string
 }

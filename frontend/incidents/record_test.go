@@ -17,6 +17,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/storage/deletion"
@@ -342,6 +343,23 @@ func TestReturnKeepsItsAlertAndItsCard(t *testing.T) {
 		s.expect(s.ask(s.Keeper, minute(20), minute(42)), "s1 30..40")
 		if past := s.history(Query{}); len(past) != 1 || past[0].Previous != "" || minuteOf(past[0].Since) != 30 || minuteOf(past[0].Until) != 46 {
 			t.Errorf("%+v", past)
+		}
+	})
+}
+
+func TestPastRangeShowsAStoredOutageAsGoingOn(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.send(visits{to: 60, faults: []fault{{place: "s1", from: 30, to: 45, failing: 1, message: "no"}}})
+		for m := 35.0; m <= 60; m += 5 {
+			s.roundAt(m)
+		}
+		for end, want := range map[float64][]servicemap.Ended{40: nil, 60: {{Trouble: servicemap.Failing, Since: minute(30).UnixMilli(), Until: minute(45).UnixMilli()}}} {
+			h := &servicemap.Health{Trouble: []string{servicemap.Failing}, Before: &servicemap.Figures{Calls: 100}}
+			suspects := []servicemap.Suspect{{Health: h, Of: []servicemap.Calls{{Service: "web"}}}}
+			err := s.Confirm(t.Context(), s.o.Querier, tenant.Single, findings.Request{Start: minute(20), End: minute(end), Now: time.Now()}, suspects)
+			if err != nil || len(h.Trouble) != 1 || !slices.Equal(h.Ended, want) {
+				t.Errorf("up to minute %g: %+v, %v", end, h, err)
+			}
 		}
 	})
 }

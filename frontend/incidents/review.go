@@ -1,6 +1,7 @@
 package incidents
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -71,7 +72,12 @@ func (r *storedReview) isAbout(f *findings.Finding) bool {
 
 // lapsesFor reports whether a review is a dismissal that a finding has outgrown.
 func (r *storedReview) lapsesFor(f *findings.Finding) bool {
-	return r.Status == Dismissed && (rankOf(f.Severity) > rankOf(r.Severity) || r.OutsideProduction && affectsProduction(f))
+	return r.Status == Dismissed && (rankOf(latestSeverity(f)) > rankOf(r.Severity) || r.OutsideProduction && affectsProduction(f))
+}
+
+// latestSeverity is what a review is about: whoever dismisses a mild return must be paged if the outage comes back.
+func latestSeverity(f *findings.Finding) findings.Severity {
+	return cmp.Or(f.LatestSeverity, f.Severity)
 }
 
 func affectsProduction(f *findings.Finding) bool {
@@ -207,7 +213,7 @@ func (k *Keeper) SetReview(ctx context.Context, source frontend.Counter, id tena
 		if review == nil {
 			return all, len(all.List) < before, nil
 		}
-		stored := storedReview{Review: *review, ID: incident, Severity: f.Severity, OutsideProduction: !affectsProduction(f)}
+		stored := storedReview{Review: *review, ID: incident, Severity: latestSeverity(f), OutsideProduction: !affectsProduction(f)}
 		stored.By = shortName(stored.By)
 		if found[0].OnDemand {
 			stored.Kind = f.Kind

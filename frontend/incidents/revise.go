@@ -220,5 +220,5 @@ func (r *record) isWithin(from, to int64) bool {
 
 // isReachedBy reports whether a finding goes on after the end of an incident, and reaches back into its time.
 func (r *record) isReachedBy(f *findings.Finding) bool {
-	return !r.isDisplaced() && elapsed(f.Since, r.end()) > precision && (f.Until == 0 || f.Until > r.end())
+	return !r.isDisplaced() && !r.isAbsorbed() && elapsed(f.Since, r.end()) > precision && (f.Until == 0 || f.Until > r.end())
 }

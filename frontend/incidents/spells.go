@@ -26,7 +26,8 @@ func (s *state) keepSpell(r *record) {
 	r.Quiet = 0
 }
 
-// withSpells returns the finding of an incident as people read it: from its first start, and with all its harm.
+// withSpells returns the finding of an incident as people read it: from its first start, with all its harm, and
+// with its highest severity.
 func (s *state) withSpells(r *record) *findings.Finding { return s.afterSpells(r, r.Finding) }
 
 // hasLaterSpellIn reports whether the fault of a spell has returned by the end of a period.
@@ -37,17 +38,29 @@ func (s *state) hasLaterSpellIn(r *record, p findings.Period) bool {
 	return r.PartOf != "" && s.find(isLater) != nil
 }
 
-// afterSpells adds the earlier spells of an incident to f, which is a form of the finding of r. That may itself be a spell.
+// spellsBefore returns the earlier spells of an incident, the latest first. r may itself be a spell.
+func (s *state) spellsBefore(r *record) (spells []*record) {
+	for _, o := range slices.Backward(s.Incidents) {
+		if o.PartOf == cmp.Or(r.PartOf, r.ID) && !o.Retracted && (r.PartOf == "" || o.Since < r.Since) {
+			spells = append(spells, o)
+		}
+	}
+	return spells
+}
+
+// afterSpells adds the earlier spells of r to a form of its finding.
 func (s *state) afterSpells(r *record, f *findings.Finding) *findings.Finding {
 	measuredFrom := r.earliestSince()
-	for _, spell := range slices.Backward(s.Incidents) {
-		switch {
-		case spell.PartOf != cmp.Or(r.PartOf, r.ID) || spell.Retracted || r.PartOf != "" && spell.Since >= r.Since:
-		case measuredFrom < spell.end(): // the detection has joined them since
+	for _, spell := range s.spellsBefore(r) {
+		if measuredFrom < spell.end() { // the detection has joined them since
 			f = f.From(spell.Since)
-		default:
+		} else {
 			f = f.After(spell.Finding)
 			measuredFrom = spell.earliestSince()
+		}
+		if worse := withSeverity(f, spell.Finding.Severity); worse != f {
+			worse.LatestSeverity = r.Finding.Severity
+			f = worse
 		}
 	}
 	return f
@@ -72,28 +85,19 @@ func (s *state) worstSeverities() map[string]findings.Severity {
 
 // joinSpells prepares the incidents that have returned for an answer. The state must not be stored afterwards.
 func (s *state) joinSpells() {
-	worst := s.worstSeverities()
 	for _, r := range s.Incidents {
 		if r.Since < r.Finding.Since {
 			r.Returned = r.Finding.Since
-			r.worst = worst[r.ID]
 			r.Finding = s.withSpells(r)
 		}
 	}
 }
 
-// listed returns an incident with its highest severity. The record keeps the present one, which reviews and alerts need.
+// listed returns an incident for an answer.
 func (r *record) listed() Incident {
 	r.Finding.Describe(time.Now())
 	i := r.Incident
 	i.Owner = r.ownerLabels(blameOf(r.labels()))
-	if r.worst != "" {
-		i.Finding = r.Finding.Copy()
-		i.Finding.Severity = r.worst
-		if r.worst != findings.Minor {
-			i.Finding.WhyMinor = nil
-		}
-	}
 	i.Finding = r.answered(i.Finding, alertEnvironment(i.Finding))
 	return i
 }

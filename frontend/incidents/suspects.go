@@ -18,6 +18,9 @@ var troubleKinds = map[string][]findings.Kind{
 	servicemap.Slower:  {findings.Slow, findings.Creep, findings.Calls},
 }
 
+// omissions are the lacks that leave out whole incidents, beside those of failuresOf.
+var omissions = []findings.LackKind{findings.LackEnvironmentFailed, findings.LackEnvironmentsOmitted, findings.LackIncidentLimit}
+
 // Confirm gives the suspects of a map or a list the state of the incidents that a request finds: their trouble goes on,
 // has ended, or is none. It reads nothing without suspects. k may be nil.
 func (k *Keeper) Confirm(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request, suspects []servicemap.Suspect) error {
@@ -28,7 +31,7 @@ func (k *Keeper) Confirm(ctx context.Context, source frontend.Counter, id tenant
 	if err != nil {
 		return err
 	}
-	hasAll := !a.Unchecked && len(a.Findings) < findings.MaxFindings && len(failuresOf(a)) == 0
+	hasAll := !a.Unchecked && len(a.Findings) < findings.MaxFindings && len(failuresOf(a)) == 0 && !slices.ContainsFunc(omissions, a.Lacks.Has)
 	held := map[*findings.Finding][]conditions.Minor{}
 	for _, f := range a.Findings {
 		held[f] = f.MinorConditions()
@@ -43,9 +46,10 @@ func (k *Keeper) Confirm(ctx context.Context, source frontend.Counter, id tenant
 			}
 			goesOn := slices.ContainsFunc(spells, func(e servicemap.Ended) bool { return e.Until == 0 })
 			switch {
-			case len(spells) == 0 && hasAll && troubleKinds[trouble] != nil:
+			case goesOn, !hasAll: // an incident that is missing may go on
+			case len(spells) == 0:
 				s.Acquit(trouble)
-			case !goesOn:
+			default:
 				s.Ended = append(s.Ended, worstAndLast(spells)...)
 			}
 		}
@@ -67,6 +71,10 @@ func spellOf(s servicemap.Suspect, trouble string, f *findings.Finding, held []c
 	}
 	if goesOn || f.Until != 0 {
 		spell.Until = f.Until
+	}
+	wasCalmBefore := f.Kind != findings.Errors || f.Before < servicemap.SteadyFailures
+	if trouble == servicemap.Failing && s.HasFailedBefore() && !wasCalmBefore { // the end of a spike is no recovery
+		spell.Until = 0
 	}
 	return spell, ok
 }

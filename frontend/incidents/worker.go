@@ -46,7 +46,7 @@ const (
 )
 
 func (r *record) isDueForRetry(now time.Time) bool {
-	if !r.Finding.CauseUnread || r.isOpen() || r.Retries >= maxRetries {
+	if !r.Finding.CauseUnread || r.isOpen() || r.isAbsorbed() || r.Retries >= maxRetries {
 		return false
 	}
 	return elapsed(r.Until, now.UnixMilli()) >= time.Duration(r.Retries+1)*retryEvery

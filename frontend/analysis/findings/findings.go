@@ -167,6 +167,8 @@ type Finding struct {
 	// Sidecars has the service for each name under which a sidecar of Services reports.
 	Sidecars map[string]string `json:"-"`
 	Standing Standing          `json:"-"`
+	// LatestSeverity is that of the latest spell, if Severity is that of an earlier one.
+	LatestSeverity Severity `json:"-"`
 	// Conditions are those that give it its severity. Provisional is set if it has nothing but what they show.
 	Conditions  []conditions.Condition `json:"-"`
 	Provisional bool                   `json:"-"`
@@ -279,6 +281,7 @@ func (f *Finding) SoFar(at, measured time.Time) *Finding {
 	share := min(at.Sub(since).Seconds()/max(measured.Sub(since).Seconds(), 1), 1)
 	c := f.Copy()
 	c.Until = 0
+	c.Minor = minorAt(f.Minor, at.UnixMilli())
 	c.Calls, c.Harm, c.Counted = wholeCalls(share*float64(f.Calls)), f.Harm.part(share), nil
 	c.Affected = f.Affected.WithoutCount()
 	if f.EstimatedFrom > 0 {
@@ -323,6 +326,7 @@ func (f *Finding) After(earlier *Finding) *Finding {
 	c := f.Copy()
 	c.Since = earlier.Since
 	c.Baseline = earlier.Baseline
+	c.Minor = slices.Concat(f.MinorConditions(), earlier.MinorConditions())
 	c.Calls += earlier.Calls
 	c.EstimatedFrom += earlier.EstimatedFrom
 	if f.Measure == earlier.Measure {

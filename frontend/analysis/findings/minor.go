@@ -23,6 +23,19 @@ func (g *group) minorConditions() (all []conditions.Minor) {
 	return all[:min(len(all), maxMinor)]
 }
 
+// minorAt returns some conditions as they were at a Unix millisecond.
+func minorAt(all []conditions.Minor, at int64) (then []conditions.Minor) {
+	for _, c := range all {
+		if c.Until >= at {
+			c.Until = 0
+		}
+		if c.Since < at {
+			then = append(then, c)
+		}
+	}
+	return then
+}
+
 // MinorConditions returns at least one condition in which a finding arises, and one for each service that it names. Where
 // Minor may lack some, they cover all calls of the service and the whole time. So it is if only the entries show the
 // finding, if it has too many or has lost its details, or if release 0.6.0 has stored it.
@@ -33,7 +46,7 @@ func (f *Finding) MinorConditions() []conditions.Minor {
 		all = append(all, conditions.Minor{Subject: own, Kind: string(f.Kind), Since: f.Since, Until: f.Until})
 	}
 	for _, name := range f.Services() {
-		if len(f.Minor) == maxMinor || !slices.ContainsFunc(all, func(c conditions.Minor) bool { return c.Service == name }) {
+		if len(f.Minor) >= maxMinor || !slices.ContainsFunc(all, func(c conditions.Minor) bool { return c.Service == name }) {
 			all = append(all, conditions.Minor{Service: name, Kind: string(f.Kind), Since: f.Since, Until: f.Until, IsSymptom: true})
 		}
 	}

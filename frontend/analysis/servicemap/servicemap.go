@@ -20,7 +20,6 @@ type Map struct {
 	// OmittedEdges is the number of edges beyond the limit.
 	OmittedEdges int `json:"omittedEdges,omitempty"`
 
-	names      *nodeNames
 	namespaces traffic.Namespaces
 	stagePeers traffic.StagePeers
 }
@@ -158,7 +157,6 @@ func New(r *Rollups) *Map {
 		}
 	}
 	m := &Map{Nodes: make([]Node, 0, len(names.nodes)), Edges: make([]Edge, 0, len(overEdge)), stagePeers: peers}
-	m.names = names
 	m.namespaces = names.namespaces
 	for _, n := range names.nodes {
 		calls := entry(toNode, n)

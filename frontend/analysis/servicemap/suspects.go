@@ -74,11 +74,19 @@ func SuspectRows(services, operations []Row) (list []Suspect) {
 	return list
 }
 
+// SteadyFailures is the share of failed calls that is trouble without any change.
+const SteadyFailures = alwaysFailing / 100.0 / minErrorFactor
+
+// HasFailedBefore reports whether calls were already failing in the previous period.
+func (h *Health) HasFailedBefore() bool {
+	return h.Before != nil && h.Before.errorShare() >= SteadyFailures
+}
+
 // Acquit removes a kind of trouble that no condition confirms. Calls that have always failed have no condition, because
-// nothing has changed. They stay failing.
+// nothing has changed. They stay failing, and so do stages and waits, whose earlier failures the figures lack.
 func (h *Health) Acquit(trouble string) {
-	if trouble == Failing && (h.Before == nil || 100*h.Before.errorShare() >= alwaysFailing/minErrorFactor) {
-		return
+	mayHaveAlwaysFailed := h.Before == nil || h.HasFailedBefore() || h.FailedStage != nil || h.Waits != nil && h.Waits.Errors > 0
+	if trouble == Slower || trouble == Failing && !mayHaveAlwaysFailed {
+		h.Trouble = slices.DeleteFunc(h.Trouble, func(t string) bool { return t == trouble })
 	}
-	h.Trouble = slices.DeleteFunc(h.Trouble, func(t string) bool { return t == trouble })
 }
