@@ -234,7 +234,7 @@ test('stored rules are edited, exported and deleted, and rules from files are re
   await link('Cancel').click();
   await row(name).getByText('OK', { exact: true }).waitFor();
   await button(name).click();
-  await row(name).getByText('Resolved').waitFor();
+  await row(name).getByText('Its rule was changed, so it may not have recovered').waitFor();
   assert.deepEqual(await row('FromFile').locator('.rule-actions').allInnerTexts(), ['From a file']);
   assert.deepEqual(await axe(page), []);
   await picture('list');

@@ -100,7 +100,7 @@ test('every counted link leads to as many spans', async (t) => {
   for (const address of addresses) {
     await visit(`${clew.ui}${basePath}${address}&lookback=1h`);
     await page.locator('main a[data-count]').first().waitFor({ timeout: 20_000 }).catch(() => wrong.push(`${address} has no counted link`));
-    if (address.startsWith('/incident')) await link(/^[\d\s]+$/, region('Numbers').locator('div', { hasText: /(Failed|Slow) requests( found in traces)?\d/ })).waitFor();
+    if (address.startsWith('/incident')) await link(/^[\d\s]+$/, region('Numbers').locator('div', { hasText: /(Failed|Slow) requests( found in traces.*)?\d/ })).waitFor();
     await settled();
     const links = await countedLinks();
     const chosen = process.env.CLEW_EFFORT === 'soak' ? links : [...new Map(links.toReversed().map((l) => [l.kind, l])).values()];

@@ -35,7 +35,9 @@ before(async () => {
       roleBindings: users.map((name) => ({ name, roles: [name], subjects: [{ kind: 'user', name }] })),
     }),
   });
-  await api('rules', { method: 'POST', body: JSON.stringify({ name: 'Always', alert: { query: 'vector(1)', op: '>', threshold: 0 } }) });
+  for (const [name, labels] of [['Always', { service: 'checkout' }], ['Unrelated', {}]]) {
+    await api('rules', { method: 'POST', body: JSON.stringify({ name, labels, alert: { query: 'vector(1)', op: '>', threshold: 0 } }) });
+  }
   const end = Date.now();
   clew.load(200_000, '--tenant', 'shop', '--window', '1h',
     '--fault', 'slow service=checkout operation=PlaceOrder version=5.2.0 factor=6 from=-10m',
@@ -44,7 +46,7 @@ before(async () => {
   outage = findings.find((f) => f.service === 'payment');
   release = findings.find((f) => f.service === 'checkout' && f.kind === 'slow');
   assert.ok(outage?.until && release, JSON.stringify(findings.map((f) => f.title)));
-  await until('the rule fires', async () => (await api('alerts')).alerts.length > 0);
+  await until('the rules fire', async () => (await api('alerts')).alerts.length > 1);
   app = `${clew.gateway}/api/traces/v1/shop`;
   // A fixed range, so that the traffic does not seem to stop while the test runs.
   start = `/services?start=${(end - 3600e3) * 1000}&end=${end * 1000}`;
@@ -64,6 +66,7 @@ const button = (name) => page.getByRole('button', { name, exact: true });
 const panel = (name) => page.getByRole('region', { name, exact: true });
 const row = (f) => page.locator('.past').getByRole('row').filter({ has: page.locator(`a[href*="/incident/${f.incidentId}"]`) });
 const openList = () => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Incidents' }).click();
+const countedFailures = () => panel('Numbers').locator('div', { hasText: /^Failed requests/ }).getByRole('link');
 const card = (f) => panel('Incidents').locator(`a[href*="/incident/${f.incidentId}"]`);
 
 async function logIn(user, path) {
@@ -93,13 +96,14 @@ async function sentLines(open, route) {
   return Object.values((findings ?? incidents.map((i) => i.finding)).find((f) => f.incidentId === release.incidentId).lines);
 }
 
-test('an open incident has its severity and the server’s three lines, and an ended one takes one line', async () => {
+test('an open incident has its severity and the server’s three lines, and an ended one its title and its cause', async () => {
   const sent = await sentLines(() => logIn('ann', start), /clew\/findings.*causes=true/);
   await article(release).filter({ hasNotText: 'Preliminary' }).waitFor();
   assert.deepEqual(await linesIn(article(release)), sent);
   assert.match(sent[1], /ll slow calls are on version 5\.2\.0/);
   assert.equal(await article(release).locator('.severity').innerText(), release.severity);
-  assert.ok((await article(outage).boundingBox()).height < 32);
+  assert.equal(await article(outage).locator('.finding-cause').innerText(), outage.lines.cause);
+  assert.ok((await article(outage).boundingBox()).height < 72);
   await inspect('start');
 
   const listed = await sentLines(openList, /clew\/incidents.*examine=true/);
@@ -116,7 +120,8 @@ test('the list has columns, and its axis fits the incidents', async () => {
   const cells = (await row(outage).getByRole('cell').allInnerTexts()).join('|');
   const failed = outage.lines.impact.match(/^About ([\d,]+) requests/)[1].replace(',', '\u2009');
   assert.match(cells, new RegExp(`^${outage.severity}\\|\\d\\d:\\d\\d\\|1\\d min\\|about ${failed}\\|`));
-  assert.ok((await row(outage).boundingBox()).height < 36);
+  assert.ok((await row(outage).boundingBox()).height < 96);
+  assert.ok(await row(outage).locator('.finding-cause').isVisible());
   const [track, bar] = [await row(outage).locator('.incident-track').boundingBox(), await row(outage).locator('i').boundingBox()];
   assert.ok(bar.width > track.width / 6, `${bar.width} of ${track.width} pixels`);
   await inspect('list');
@@ -133,10 +138,47 @@ test('an incident that has alerted offers no new alert', async () => {
   await page.reload();
 });
 
+test('the most urgent incident that is not muted comes first, and none that pages is hidden', async () => {
+  const like = (incidentId, severity, mutes) => ({ ...release, incidentId, severity, mutes });
+  const findings = [like('m1', 'critical', ['m']), like('m2', 'critical', ['m']), like('a', 'major'), like('b', 'major'), like('c', 'major'), like('new', 'critical')];
+  await page.route('**/api/clew/findings?*', (route) => route.fulfill({ json: { findings } }));
+  for (const path of ['/services', '/map']) {
+    await page.goto(app + start.replace('/services', path));
+    await button('2 more').waitFor();
+    const links = await panel('Incidents').locator('a[href*="/incident/"]').evaluateAll((all) => all.map((a) => a.pathname.split('/').at(-1)));
+    assert.deepEqual([...new Set(links)], ['new', 'a', 'b', 'c']);
+    assert.ok((await panel('Incidents').getByRole('article').first().innerText()).includes(release.lines.cause));
+  }
+  await page.unrouteAll();
+});
+
+test('the start page gives the all-clear only when it knows', async () => {
+  const allClear = page.getByText('No incident is open');
+  const held = Promise.withResolvers();
+  let answer = { json: { findings: [] } };
+  await page.route('**/api/clew/alerts*', (route) => route.fulfill({ json: { alerts: [] } }));
+  await page.route('**/api/clew/findings?*', (route) => held.promise.then(() => route.fulfill(answer)));
+  await page.goto(app + start);
+  await panel('Services').waitFor();
+  await page.getByText('Looking for incidents').waitFor();
+  assert.equal(await allClear.count(), 0);
+  await inspect('loading');
+  held.resolve();
+  await allClear.waitFor();
+  answer = { status: 503, json: { error: 'the store is down' } };
+  await page.reload();
+  await page.getByText('Could not load incidents').waitFor();
+  assert.equal(await allClear.count(), 0);
+  assert.deepEqual(complaints.splice(0).filter((c) => !/503/.test(c)), []);
+  await page.unrouteAll();
+  await page.reload();
+});
+
 test('a card leads to the deployment, the alerts and the difference from before', async () => {
   await card(release).click();
   await panel('Timeline').getByText('Deployed checkout 5.2.0').waitFor();
   await panel('Timeline').getByText('Alert fired: Always').waitFor();
+  assert.doesNotMatch(await panel('Timeline').innerText(), /Unrelated/);
   const change = panel('Call paths that differ').getByRole('listitem').first();
   assert.match(await change.innerText(), /^\+.*PlaceOrder/s);
   await inspect('slow');
@@ -156,9 +198,11 @@ test('the address alone gives the numbers and the exception, also as Markdown', 
   await page.getByRole('heading', { level: 1, name: outage.title }).waitFor();
   await panel('Summary').getByText('Details').click();
   assert.equal(await panel('Summary').locator('pre').innerText(), message);
-  await panel('Numbers').getByText('Failed requests', { exact: true }).waitFor();
+  await countedFailures().waitFor();
   const numbers = (await panel('Numbers').innerText()).replaceAll('\u2009', '');
-  assert.match(numbers, new RegExp(`Errors during it\\s+${Math.round(outage.now * 100)} %\\s+Calls\\s+${outage.calls}\\s+Failed requests\\s+${lost}\\s`));
+  assert.match(numbers, new RegExp(`Errors during it\\s+${Math.round(outage.now * 100)} %\\s+Calls\\s+${outage.calls}\\s+Failed requests\\s`));
+  const impact = (await linesIn(panel('Summary')))[0].match(/^About ([\d\s,]+) requests/)[1].replace(/\D/g, '');
+  assert.match(numbers, new RegExp(`Failed requests\\s+(about ${impact}\\s+Failed requests found in traces\\s+)?${lost}\\s`));
   await panel('Call paths that differ').waitFor();
   await button('Copy as Markdown').click();
   await page.getByText('Copied the incident').waitFor();
@@ -190,7 +234,7 @@ test('a costly count waits for a click', async () => {
   }, { times: 1 });
   await page.reload({ waitUntil: 'networkidle' });
   await button('Count requests').click();
-  await panel('Numbers').getByText('Failed requests', { exact: true }).waitFor();
+  await countedFailures().waitFor();
 });
 
 test('the page quotes a statement', async () => {

@@ -171,6 +171,7 @@ test('the mute of an incident keeps to its service namespace and its environment
   await button('Mute', dialog).click();
   await page.getByText('Muted until').first().waitFor();
   await button('Unmute').waitFor();
+  await page.getByRole('region', { name: 'Timeline' }).getByText('Muted for 1 h by ann').waitFor();
   await openIncidentOf('bank');
   await button('Mute').waitFor();
   assert.equal(await page.getByText('Muted until').count(), 0);
@@ -181,4 +182,9 @@ test('the mute of an incident keeps to its service namespace and its environment
   await page.goto(`${clew.gateway}/api/traces/v1/shop/alerts`);
   await row('team').getByText(/1 alert muted/).waitFor();
   assert.ok(!messages.some((text) => text.includes('store/api')), String(messages));
+
+  await page.goto(`${clew.gateway}/api/traces/v1/shop/service?name=api&serviceNamespace=bank&tab=alerts`);
+  const listed = page.getByRole('region', { name: 'Alerts of incidents' });
+  await listed.getByText('bank/api').first().waitFor();
+  assert.doesNotMatch(await listed.innerText(), /store\/api|Unmute/);
 });

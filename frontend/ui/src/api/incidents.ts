@@ -1,9 +1,13 @@
 import type { History, Review } from '../model/answers';
+import { withOneStart } from '../model/incidents';
 import type * as api from '../model/schema';
 import { getJSON, sendJSON, type Answer } from './http';
 
-export const getIncidents = (params: Record<string, string>, signal: AbortSignal): Promise<Answer<History>> =>
-  getJSON<History>('api/clew/incidents', { ...params, limit: '500' }, signal);
+export async function getIncidents(params: Record<string, string>, signal: AbortSignal): Promise<Answer<History>> {
+  const got = await getJSON<History>('api/clew/incidents', { ...params, limit: '500' }, signal);
+  got.value.incidents = got.value.incidents.map(withOneStart);
+  return got;
+}
 
 export const getCustomers = (params: Record<string, string>, signal: AbortSignal): Promise<Answer<api.CustomersResponse>> =>
   getJSON<api.CustomersResponse>('api/clew/customers', params, signal);

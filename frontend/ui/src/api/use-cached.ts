@@ -16,6 +16,8 @@ const isTransient = ({ status }: APIError): boolean => status >= 500 || [0, 408,
 export type Cached<T> = Loaded<T> & {
   /** True while an older response is shown and the new one is loading. */
   stale: boolean;
+  /** True while an older response is shown because the new one has failed. */
+  outdated?: boolean;
   again: () => void;
 };
 
@@ -45,5 +47,5 @@ export function useCached<T>(request: string, version: string, get: (signal: Abo
   useOutdated(cached?.at, error, again);
   const loading = fresh.state === 'loading';
   if (!cached || !(loading || error)) return { ...fresh, stale: false, again };
-  return { state: 'loaded', answer: cached.answer as Answer<T>, stale: loading && cached.version !== version, again };
+  return { state: 'loaded', answer: cached.answer as Answer<T>, stale: loading && cached.version !== version, outdated: Boolean(error), again };
 }

@@ -45,3 +45,8 @@ test('a subject has the rules that name it', () => {
   assert.equal(names(serviceSubject({ name: 'cart' }, 'GET'), ''), 'operation');
   assert.equal(names({ of: 'dependency', name: 'pg', kind: '' }, ''), 'database');
 });
+
+test('a rule of one service namespace does not watch a namesake', () => {
+  const rule = { query: 'rate(calls{service="api", service_namespace="shop"}[5m]) > 1', alerts: [] } as unknown as Rule;
+  assert.deepEqual(['shop', 'bank', undefined].map((serviceNamespace) => watches(rule, serviceSubject({ name: 'api', serviceNamespace }), '')), [true, false, true]);
+});

@@ -2,6 +2,8 @@
 import type { Episode, Rule, Unit } from './answers';
 import { noEnvironment } from './environments';
 import { clockTime, formatNumber, formatPercent, formatSeconds } from './figures';
+import { isSameService } from './findings';
+import type { ServiceID } from './services';
 import type { Subject } from './subject';
 import { quote } from './traceql';
 
@@ -70,6 +72,16 @@ export const goodPercent = (calls: number, bad: number): string => `${Math.floor
 
 export const titleOf = (e: Episode): string => [e.rule, kindWords(e.labels)].filter(Boolean).join(': ');
 
+/** Reports whether an alert is about a service or a dependency, and not about a namesake. Only its first one has a namespace. */
+export const isAbout = (a: Episode, s: ServiceID): boolean =>
+  (a.services ?? []).some((name, i) => isSameService({ name, serviceNamespace: i === 0 ? a.serviceNamespace ?? a.labels.service_namespace : undefined }, s));
+
+/** Reports whether a query names service namespaces, and none is that of a service. */
+function selectsNamesake(query: string, { serviceNamespace }: ServiceID): boolean {
+  const named = [...query.matchAll(/service[._]namespace\s*=\s*"([^"]*)"/g)].map((found) => found[1]);
+  return serviceNamespace !== undefined && named.length > 0 && !named.includes(serviceNamespace);
+}
+
 /** Reports whether a rule is about a subject: its query or objective names it, or one of its alerts does. A rule of
  * another environment than the selected one is not. */
 export function watches(rule: Rule, s: Subject, environment: string): boolean {
@@ -78,6 +90,7 @@ export function watches(rule: Rule, s: Subject, environment: string): boolean {
   const o = rule.objective;
   if (o) return s.of === 'service' && o.service === name && (operation === undefined || [o.operation, o.normalizedOperation].includes(operation));
   const query = rule.query ?? rule.stored?.alert?.query ?? '';
+  if (s.of === 'service' && selectsNamesake(query, s.service)) return false;
   const isNamed = (text: string): boolean => query.includes(quote(text)) || query.includes(`'${text}'`);
   if (isNamed(name) && (operation === undefined || isNamed(operation))) return true;
   return rule.alerts.some((a) => a.services?.includes(name) && (operation === undefined || a.operation === operation));

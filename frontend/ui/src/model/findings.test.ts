@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Finding } from './answers';
-import { calmSince, failedRequests, firstOf, withNames } from './findings';
+import { byUrgency, calmSince, concerns, failedRequests, firstOf, withNames } from './findings';
 
 const titleOf = (service: string): string => withNames({ service, title: `${service} is 4 times slower` } as Finding);
 
@@ -20,8 +20,20 @@ test('failed requests are rounded as the server rounds them, and none are no fig
 
 test('ended incidents take no room from open ones', () => {
   const shown = (major: number): string =>
-    firstOf([...Array(major).fill({ until: 1 }), ...Array(4).fill({ until: 2, severity: 'minor' }), ...Array(4).fill({})]).map((f) => f.until ?? 0).join('');
+    firstOf([...Array(major).fill({ until: 1 }), ...Array(4).fill({ until: 2, severity: 'minor' }), ...Array(4).fill({ severity: 'minor' })]).map((f) => f.until ?? 0).join('');
   assert.deepEqual([1, 9].map(shown), ['000122', '00011111111']);
+});
+
+test('the most urgent incident that is not muted comes first, and none that pages is hidden', () => {
+  const list = ['critical muted', 'critical muted', 'major', 'minor', 'critical', 'major', 'major']
+    .map((title) => ({ title, severity: title.split(' ')[0], mutes: title.endsWith('muted') ? ['m'] : undefined }) as Finding);
+  assert.deepEqual(firstOf(list.toSorted(byUrgency)).map((f) => f.title), ['critical', 'major', 'major', 'major']);
+  assert.deepEqual(firstOf(list.slice(0, 4).sort(byUrgency)).map((f) => f.title), ['major', 'minor', 'critical muted']);
+});
+
+test('an incident does not concern a namesake', () => {
+  const own = [{ service: 'api', serviceNamespace: 'shop' }, { service: 'api', ownNamespace: 'shop' }, { service: 'web', origin: 'wait', dependency: 'api', dependencyNamespace: 'shop' }];
+  for (const f of own) assert.deepEqual(['shop', 'bank'].map((serviceNamespace) => concerns(f as Finding, { name: 'api', serviceNamespace })), [true, false]);
 });
 
 test('a range reaches back only into a baseline that adjoins its finding', () => {

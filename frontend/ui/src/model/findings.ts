@@ -4,25 +4,37 @@ import { groupDigits } from './format';
 import { isolated } from './search-form';
 import type { ServiceID } from './services';
 
-/** The incidents that a page shows at first, of a list that begins with the worst: three open and three ended ones, or
- * up to eight ended ones that are not minor. */
+const isMuted = (f: Finding): boolean => Boolean(f.mutes?.length);
+
+const severities = ['critical', 'major', 'minor'];
+
+/** Orders open incidents: the muted ones last, and otherwise the most severe first. */
+export const byUrgency = (a: Finding, b: Finding): number =>
+  Number(isMuted(a)) - Number(isMuted(b)) || severities.indexOf(a.severity) - severities.indexOf(b.severity);
+
+/** The incidents that a page shows at first, of a list that begins with the worst: three open ones and all that page,
+ * and three ended ones, or up to eight that are not minor. */
 export function firstOf(list: Finding[]): Finding[] {
-  const ended = list.filter((f) => f.until).filter((f, i) => i < (f.severity === 'minor' ? 3 : 8));
-  return [...list.filter((f) => !f.until).slice(0, 3), ...ended];
+  const open = list.filter((f) => !f.until).filter((f, i) => i < 3 || (f.severity !== 'minor' && !isMuted(f)));
+  return [...open, ...list.filter((f) => f.until).filter((f, i) => i < (f.severity === 'minor' ? 3 : 8))];
 }
 
-/** The requests that an incident has made fail, rounded as in its impact. It is empty if there are none, or they are not known. */
-export function failedRequests({ harm }: Finding): string {
-  const lost = harm?.lost ?? 0;
-  if (lost < 1) return '';
-  return lost < 1.5 ? '1' : `about ${groupDigits(Math.round(Number(lost.toPrecision(2))))}`;
+/** An estimate of requests, rounded as in an incident's impact. It is empty for none. */
+export function aboutWords(requests: number): string {
+  if (requests < 1) return '';
+  return requests < 1.5 ? '1' : `about ${groupDigits(Math.round(Number(requests.toPrecision(2))))}`;
 }
+
+/** The requests that an incident has made fail. It is empty if there are none, or they are not known. */
+export const failedRequests = (f: Finding): string => aboutWords(f.harm?.lost ?? 0);
 
 /** A service without a serviceNamespace stands for all of its name. */
 export const isSameService = (a: ServiceID, b: ServiceID): boolean =>
   a.name === b.name && (a.serviceNamespace ?? b.serviceNamespace) === (b.serviceNamespace ?? a.serviceNamespace);
 
-const isOf = (f: Finding, s: ServiceID): boolean => isSameService({ name: f.service, serviceNamespace: f.serviceNamespace }, s);
+const isOf = (f: Finding, s: ServiceID): boolean => isSameService({ name: f.service, serviceNamespace: f.serviceNamespace ?? f.ownNamespace }, s);
+
+export const isDependency = (f: Finding, s: ServiceID): boolean => isSameService({ name: f.dependency, serviceNamespace: f.dependencyNamespace }, s);
 
 /** The key of an incident that blames nobody: the server's hash of no names. */
 const blamesNobody = 'e3b0c44298fc1c14';
@@ -34,7 +46,7 @@ export const isOfAllServices = (f: Finding): boolean => f.incident === blamesNob
 export const blamedService = (f: Finding): ServiceID =>
   f.origin === 'wait' && f.dependency ? { name: f.dependency } : { name: f.service, serviceNamespace: f.serviceNamespace };
 
-export const blames = (f: Finding, s: ServiceID): boolean => (f.origin === 'wait' && f.dependency ? f.dependency === s.name : isOf(f, s));
+export const blames = (f: Finding, s: ServiceID): boolean => (f.origin === 'wait' && f.dependency ? isDependency(f, s) : isOf(f, s));
 
 /** Whether a service causes a finding or is affected by it. */
 export const concerns = (f: Finding, s: ServiceID): boolean => isOf(f, s) || blames(f, s) || (f.suffering?.includes(s.name) ?? false);

@@ -10,7 +10,7 @@ const failing = { kind: 'errors', measure: 'errors', service: 'cart', serviceNam
 const open = [slow, failing];
 
 test('an alert belongs to the incident with its service, measure, operation, environment and time', () => {
-  const of = (service: string, more: Partial<Episode> = {}) => incidentOf({ services: [service], since, ...more } as Episode, open);
+  const of = (service: string, more: Partial<Episode> = {}) => incidentOf({ labels: {}, services: [service], since, ...more } as Episode, open);
   assert.equal(of('web', { measure: 'duration' }), slow);
   assert.equal(of('web', { measure: 'errors' }), failing);
   assert.equal(of('pg'), slow);
@@ -20,7 +20,7 @@ test('an alert belongs to the incident with its service, measure, operation, env
 });
 
 test('the cause has the incident, its callers are affected, and a namesake has nothing', () => {
-  const known = { open, firing: [{ services: ['mail'] } as Episode] };
+  const known = { open, firing: [{ labels: {}, services: ['mail'] } as Episode] };
   const word = (name: string) => problemOf(known, { name, serviceNamespace: 'lab' })?.text.split(' ')[0];
   assert.deepEqual(['pg', 'books', 'web', 'mail', 'cart'].map(word), ['incident', 'affected', 'affected', 'alert', undefined]);
 });
@@ -28,7 +28,7 @@ test('the cause has the incident, its callers are affected, and a namesake has n
 test('a minor incident hides neither an alert nor a major incident', () => {
   const minor = { ...slow, service: 'web', dependency: '', origin: 'own', severity: 'minor' } as Finding;
   const word = (others: Finding[], firing: Episode[] = []) => problemOf({ open: [minor, ...others], firing }, { name: 'web' })?.text.split(' ')[0];
-  assert.equal(word([], [{ services: ['web'] } as Episode]), 'alert');
+  assert.equal(word([], [{ labels: {}, services: ['web'] } as Episode]), 'alert');
   assert.equal(word([slow]), 'affected');
   assert.equal(word([{ ...slow, severity: 'minor' }]), 'incident');
 });
@@ -48,7 +48,7 @@ test('the cause of an incident has its figure, and a caller has none', () => {
 test('an alert keeps the blame, and so does the order in which a filter lists the incidents', () => {
   const list = [{ ...failing, since: since + 1 }, slow];
   for (const open of [list, [...list].reverse()]) {
-    const problem = problemOf({ open, firing: [{ services: ['web'] } as Episode] }, { name: 'web' });
+    const problem = problemOf({ open, firing: [{ labels: {}, services: ['web'] } as Episode] }, { name: 'web' });
     assert.deepEqual([problem?.text, problem?.incidents.length], ['alert firing, affected by pg and cart', 2]);
   }
 });

@@ -1,15 +1,16 @@
 // The health that all pages agree on. Their own figures compare with the previous period, in which a long incident
 // looks normal.
+import { isAbout } from './alerts';
 import type { Episode, Finding } from './answers';
 import { changeValues, clockTime, formatFigure } from './figures';
-import { blamedService, blames, concerns, hasBefore, isOfAllServices, isSameService, nameInText, wordsOf } from './findings';
+import { blamedService, blames, concerns, hasBefore, isDependency, isOfAllServices, isSameService, nameInText, wordsOf } from './findings';
 import type { Health, Problem, Row } from './service-map';
 import { serviceLabel, type ServiceID } from './services';
 import { hadTrouble } from './trouble';
 
 /** What Clew knows to be wrong at the end of a time range. */
 export interface Known {
-  /** The open incidents that nobody has dismissed, the most harmful first. They include those of other teams, so that
+  /** The open incidents that nobody has dismissed, the most urgent first. They include those of other teams, so that
    * the picker of namespaces does not move the blame. */
   open: Finding[];
   firing: Episode[];
@@ -24,7 +25,7 @@ export interface Known {
 }
 
 /** Reports whether the cause of a finding is in a service or a dependency. */
-export const isCause = (f: Finding, s: ServiceID): boolean => (f.dependency ? f.dependency === s.name : blames(f, s));
+export const isCause = (f: Finding, s: ServiceID): boolean => (f.dependency ? isDependency(f, s) : blames(f, s));
 
 const isMinor = (f: Finding): boolean => f.severity === 'minor';
 
@@ -77,7 +78,7 @@ export function problemOf(known: Known, s: ServiceID, operation?: Row): Problem 
   const traced = open.filter((f) => operation && known.affects?.(f, operation));
   const caused = open.filter((f) => isCause(f, s) && (isNamed(f) || traced.includes(f)));
   const worst = worstProblem(known, caused, (operation ? traced : open).filter((f) => !isCause(f, s) && concerns(f, s)));
-  const fires = known.firing.some((a) => a.services?.includes(s.name) && isNamed(a));
+  const fires = known.firing.some((a) => isAbout(a, s) && isNamed(a));
   const problem = fires && (worst?.rank ?? 0) < ranks.alert ? withAlert(worst) : worst;
   return problem && { ...problem, figures: traced.filter((f) => f.kind !== 'status').map((f) => (f.kind === 'errors' ? 'errors' : 'p95')) };
 }
@@ -119,11 +120,21 @@ const longestLead = 10 * 60e3;
 /** The measures of the incidents that can explain an alert with a measure. */
 const measuresLike = { errors: ['errors', 'status'], duration: ['p50', 'p95', 'p99', 'perRequest'] };
 
-/** Returns the open incident that is about the same problem as an alert. */
-export function incidentOf(a: Episode, open: Finding[]): Finding | undefined {
-  const fitting = open.filter((f) => a.since > f.since - longestLead && (!a.environment || !f.environment || a.environment === f.environment)
+/** Reports whether an alert is about other calls of its service than an incident: another operation than those that the
+ * incident names, or the calls to a peer that has no part in it. */
+function isOfOtherCalls(a: Episode, f: Finding): boolean {
+  const { server } = a.labels;
+  if (server && server !== f.peer && server !== f.dependency && !concerns(f, { name: server })) return true;
+  const named = [f, ...(f.affected?.endpoints ?? [])].filter((e) => e.operation && a.services?.includes(e.service));
+  return Boolean(a.operation) && !f.down && named.length > 0 && named.every((e) => e.operation !== a.operation);
+}
+
+/** Returns the one of some incidents that is about the same problem as an alert. */
+export function incidentOf(a: Episode, incidents: Finding[]): Finding | undefined {
+  const isIn = (f: Finding, environment?: string): boolean => !environment || !f.environment || [f.environment, ...(f.otherEnvironments ?? [])].includes(environment);
+  const fitting = incidents.filter((f) => a.since > f.since - longestLead && isIn(f, a.environment) && !isOfOtherCalls(a, f)
     && (f.down || !a.measure || measuresLike[a.measure].includes(f.measure)));
-  const names = (list: string[]) => list.some((name) => a.services?.includes(name));
-  return fitting.find((f) => names([f.service, f.dependency]) && (!a.operation || !f.operation || a.operation === f.operation))
-    ?? fitting.find((f) => names(f.suffering ?? []));
+  const isOwn = (f: Finding): boolean =>
+    isAbout(a, { name: f.service, serviceNamespace: f.serviceNamespace ?? f.ownNamespace }) || isAbout(a, { name: f.dependency, serviceNamespace: f.dependencyNamespace });
+  return fitting.find(isOwn) ?? fitting.find((f) => f.suffering?.some((name) => isAbout(a, { name })));
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { History, Incident } from './answers';
-import { axisOf, withRecent } from './incidents';
+import { axisOf, endOf, withOneStart, withRecent } from './incidents';
 
 test('recent incidents join the stored ones, and each is listed once', () => {
   const stored = { incidents: [{ id: 'b', since: 2 }, { id: 'a', since: 1 }] } as History;
@@ -17,4 +17,9 @@ test('the axis fits its incidents', () => {
   assert.deepEqual(minutes([780, 800], [700, 705]), [697, 803]);
   assert.deepEqual(minutes([800]), [797, 903]);
   assert.deepEqual(minutes([799, 800]), [790, 800]);
+});
+
+test('an incident has the start and the end that other pages take from its finding', () => {
+  const i = withOneStart({ since: 1, until: 9, finding: { since: 2, until: 8 } } as Incident);
+  assert.deepEqual([i.since, endOf(i)], [2, 8]);
 });

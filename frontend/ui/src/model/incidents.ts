@@ -4,7 +4,10 @@ import type { History, Incident, Review } from './answers';
 export const reviewWords: Record<Review['status'], string> = { acknowledged: 'Acknowledged', dismissed: 'Dismissed' };
 
 /** Returns when the problem of an incident ended, which may be before the incident is resolved. */
-export const endOf = (i: Incident): number | undefined => i.until ?? i.finding.until;
+export const endOf = (i: Incident): number | undefined => i.finding.until ?? i.until;
+
+/** Gives an incident the start of its finding, which is all that the start page, the map and the services have of it. */
+export const withOneStart = (i: Incident): Incident => ({ ...i, since: i.finding.since });
 
 /** Adds the result of examining a recent time to all stored incidents. It is the newer account of those that both have. */
 export function withRecent(stored: History, recent?: History): History {

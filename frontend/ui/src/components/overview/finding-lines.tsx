@@ -24,6 +24,12 @@ export function Lines({ of: f, range, pending }: Props) {
   );
 }
 
+/** The line below a title that stands without its three lines. */
+export function Cause({ of: f }: { of: Finding }) {
+  const text = f.lines && withNames(f, f.lines.cause);
+  return text ? <p class="finding-cause">{text}</p> : null;
+}
+
 /** Links the names in the list of callers that ends an impact. */
 function Impact({ of: f, text, range }: { of: Finding; text: string; range: TimeRange }) {
   const heading = `${affectedWords(f)}: `;

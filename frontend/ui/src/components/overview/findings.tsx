@@ -17,14 +17,14 @@ import { Banner, IncompleteBanner } from '../banner';
 import { subjectHref } from '../doors';
 import { LacksBanner } from '../lacks-banner';
 import { TimeChart } from '../time-chart';
-import { Lines, Severity } from './finding-lines';
+import { Cause, Lines, Severity } from './finding-lines';
 import { cardLinks, cardRange, environmentOf, incidentHref, Links, onCard, subjectOf } from './finding-links';
 import { FindingBadge } from './finding-verdict';
 import { Firing } from './firing';
 import { Muted } from './muted';
 import { HiddenNote } from './hidden-note';
 import { ReviewTag } from './review-tag';
-import type { Found } from './use-health';
+import { isCalm, type Found } from './use-health';
 
 interface Props {
   found: Found;
@@ -34,6 +34,21 @@ interface Props {
   alerts?: Episode[];
   /** The deployments for the charts of cards. Without them, an open incident is one line, as an ended one always is. */
   marks?: readonly Deployment[];
+  /** Set while the page finds out which incidents are its own. */
+  isSorting?: boolean;
+  /** Set for the page that says so if nothing is wrong. */
+  givesAllClear?: boolean;
+}
+
+/** Stands in for open incidents until it is known that there are none. */
+function Progress({ found, isSorting, givesAllClear }: Pick<Props, 'found' | 'isSorting' | 'givesAllClear'>) {
+  const answers = [found.best, found.whole, found.ruled];
+  if (answers.some((got) => got.outdated)) return <p class="findings-progress bad">Incidents and alerts could not be refreshed, so new ones may be missing.</p>;
+  // Elsewhere, each refresh would move the page.
+  if (isSorting || answers.some((got) => got.state === 'loading' || (givesAllClear && got.stale))) {
+    return <p class="findings-progress" aria-busy="true"><span class="spinner" />Looking for incidents…</p>;
+  }
+  return givesAllClear && isCalm(found) ? <p class="findings-progress quiet">No incident is open, and no alert fires.</p> : null;
 }
 
 /** Says what the findings lack. It renders nothing if they are complete, or have not been loaded. */
@@ -52,8 +67,8 @@ function FindingsWarnings({ of }: { of: Found['best'] }) {
   );
 }
 
-/** Lists incidents, each with its alerts, below the other alerts. Without any, it renders only what could not be loaded. */
-export function Findings({ found, range, list = found.list, alerts = found.alerts, marks }: Props) {
+/** Lists incidents, each with its alerts, below the other alerts. Without any, it renders only what is not known. */
+export function Findings({ found, range, list = found.list, alerts = found.alerts, marks, isSorting, givesAllClear }: Props) {
   const [all, setAll] = useState(false);
   const { best, whole, ruled, known } = found;
   const first = firstOf(list);
@@ -84,6 +99,7 @@ export function Findings({ found, range, list = found.list, alerts = found.alert
     <>
       {ruled.state === 'failed' && <p class="quiet">Firing alerts cannot be shown. {ruled.error.message}</p>}
       {alone.length > 0 && <section class="panel alarming" aria-label="Firing alerts"><Firing list={alone} omitted={found.omitted} /></section>}
+      {open.length === 0 && <Progress found={found} isSorting={isSorting} givesAllClear={givesAllClear} />}
       {list.length === 0 ? lacks : (
         <section class="findings" aria-label="Incidents">
           {lacks}
@@ -113,7 +129,7 @@ export function IncidentLink({ of: f }: { of: Finding }) {
   const several = useStore(severalEnvironments);
   return (
     <a href={f.incidentId ? incidentHref(f.incidentId) : subjectHref(subjectOf(f))}>
-      <span>{withNames(f)}{several && <bdi>{inEnvironment(f.environment)}</bdi>}{f.unexplained && ' ·'}</span>{' '}
+      <span>{withNames(f)}{several && <bdi>{inEnvironment(f.environment)}</bdi>}</span>{' '}
       <span>{f.until ? `from ${clockRange(f.since, f.until)}` : `since ${clockTime(f.since)}`}</span>
     </a>
   );
@@ -132,6 +148,7 @@ function Line({ finding: f, alerts, tags }: ItemProps) {
       <p class="finding-line">
         <Severity of={f} /> <IncidentLink of={f} /> {tags} {failed && <span class="quiet">· {failed} failed {failed === '1' ? 'request' : 'requests'}</span>}
       </p>
+      <Cause of={f} />
       <Firing list={alerts} />
     </article>
   );

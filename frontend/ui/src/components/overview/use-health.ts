@@ -1,12 +1,14 @@
 import { useMemo } from 'preact/hooks';
 import { getFiring } from '../../api/alerts';
 import { getFindings } from '../../api/findings';
+import { hidesIncidents, warningsOf } from '../../api/lacks';
 import { getNamespaces } from '../../api/namespaces';
 import { useCached } from '../../api/use-cached';
 import type { ShownRange } from '../../state/range';
 import { currentEnvironment } from '../../state/router';
 import { withoutSlower } from '../../model/alerts';
 import type { Finding } from '../../model/answers';
+import { byUrgency } from '../../model/findings';
 import { incidentOf, silentServices, type Known } from '../../model/health';
 
 export type Found = ReturnType<typeof useHealth>;
@@ -43,10 +45,10 @@ export function useHealth(range: ShownRange, ready: boolean, service?: string, n
     // What is dismissed stays on the Incidents page only.
     const isKept = (f: Finding): boolean => value?.reviews?.[f.incidentId ?? '']?.status !== 'dismissed';
     const kept = value?.findings.filter(isKept) ?? [];
-    const open = kept.filter((f) => !f.until);
+    const open = kept.filter((f) => !f.until).sort(byUrgency);
     const ended = kept.filter((f) => f.until);
     const list = [...open, ...ended];
-    const all = withoutSlower(fired?.alerts ?? [], (a) => a.since);
+    const all = withoutSlower(fired?.alerts ?? [], (a) => a.since).toSorted((a, b) => Number(Boolean(a.mutes)) - Number(Boolean(b.mutes)));
     const alerts = all.filter((a) => !a.services?.every((name) => others?.includes(name)) || incidentOf(a, open));
     const silent = silentServices(open).filter((s) => !others?.includes(s.name));
     const elsewhere = value?.elsewhere?.filter(isKept) ?? [];
@@ -54,4 +56,11 @@ export function useHealth(range: ShownRange, ready: boolean, service?: string, n
     return { list, open, alerts, known, hidden: { incidents: value?.hidden, alerts: all.length - alerts.length } };
   }, [value, fired, end, others, preliminary]);
   return { best, whole, ruled, value, omitted: fired?.omitted ?? 0, ...lists };
+}
+
+/** Reports whether nothing is wrong, by answers that are present and complete. */
+export function isCalm({ whole, ruled, known, hidden }: Found): boolean {
+  if (whole.state !== 'loaded' || ruled.state !== 'loaded' || [whole, ruled].some((got) => got.stale || got.outdated)) return false;
+  const isComplete = !whole.answer.incomplete && !warningsOf(whole.answer.value).some(hidesIncidents);
+  return isComplete && !hidden.incidents && !hidden.alerts && known.open.length + known.firing.length === 0;
 }

@@ -1,25 +1,31 @@
 import { getIncidents } from '../../api/incidents';
 import { useCached } from '../../api/use-cached';
 import { useRange } from '../../state/range';
+import { currentEnvironment } from '../../state/router';
 import { Answered } from '../../components/answered';
+import { Cause } from '../../components/overview/finding-lines';
 import { incidentHref } from '../../components/overview/finding-links';
 import { FindingBadge } from '../../components/overview/finding-verdict';
 import { ReviewTag } from '../../components/overview/review-tag';
 import { Muted } from '../../components/overview/muted';
 import { inEnvironment, timeWords } from '../../model/alerts';
 import type { History } from '../../model/answers';
-import { withNames } from '../../model/findings';
+import { byUrgency, concerns, withNames } from '../../model/findings';
 import { incidentConditions } from '../../model/mutes';
+import type { ServiceID } from '../../model/services';
 import { MuteButton } from './mute';
 import { Receivers } from './receivers';
 import { State } from './row';
 
-/** Loads the incidents whose alerts fire, of all environments unless params name one. count includes stalled detection. */
-export function useIncidentAlerts(params: Record<string, string> = {}) {
+/** Loads the incidents whose alerts fire, the most urgent first: all, or those of a service or a dependency in the
+ * selected environment. count includes stalled detection. */
+export function useIncidentAlerts(of?: ServiceID) {
+  const params: Record<string, string> = of ? { service: of.name, environment: currentEnvironment() } : {};
   const got = useCached(`firing incidents ${JSON.stringify(params)}`, useRange().version, (signal) =>
     getIncidents({ firing: 'true', environment: '', ...params }, signal));
   const all: Partial<History> = got.state === 'loaded' ? got.answer.value : {};
-  const list = all.incidents ?? [];
+  // The server selects by the name alone.
+  const list = (all.incidents ?? []).filter((i) => of?.serviceNamespace === undefined || concerns(i.finding, of)).sort((a, b) => byUrgency(a.finding, b.finding));
   const more = all.more ?? 0;
   return { got, list, more, stalled: all.stalled, count: list.length + more + (all.stalled ? 1 : 0) };
 }
@@ -29,6 +35,7 @@ export type IncidentAlerts = ReturnType<typeof useIncidentAlerts>;
 /** Lists the alerts that Clew fires without a rule. It renders nothing if there are none. */
 export function IncidentAlertsPanel({ of: { got, list, more, stalled } }: { of: IncidentAlerts }) {
   if (got.state === 'failed') return <Answered of={got} what="the alerts of incidents">{() => null}</Answered>;
+  if (got.state === 'loading') return <p class="findings-progress" aria-busy="true"><span class="spinner" />Looking for incidents…</p>;
   if (list.length === 0 && !stalled) return null;
   return (
     <section class="panel notifications" aria-label="Alerts of incidents">
@@ -43,6 +50,7 @@ export function IncidentAlertsPanel({ of: { got, list, more, stalled } }: { of: 
                 <a class="firing-name" href={incidentHref(id, tenant)}>{withNames(f)}</a>{' '}
                 {!tenant && <><FindingBadge of={f} /> <Muted by={f.mutes} /></>} <ReviewTag of={review} />
               </p>
+              <Cause of={f} />
               <p>
                 <span class="quiet">firing {timeWords(notified ?? since)} · {f.severity}<bdi>{inEnvironment(f.environment)}{tenant && ` · ${tenant}`}</bdi>{delivery && ' ·'}</span>{' '}
                 <Receivers delivery={delivery} />

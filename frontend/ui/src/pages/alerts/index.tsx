@@ -43,7 +43,7 @@ function Lists({ of, ofIncidents, changed }: { of: Rules; ofIncidents: IncidentA
   const rules = of.rules.filter((r) => fits(r.name, r.environment, r.query, r.objective?.service, r.file, ...r.alerts.flatMap((a) => labelWords(a.labels))));
   const removed = withoutSlower(of.removed, (e) => e.since).filter((e) => fits(e.rule, ...labelWords(e.labels)));
   const count = (state: string): number => of.rules.filter((r) => r.state === state).length;
-  const incidents = ofIncidents.list.filter(({ finding: f }) => fits(f.title, f.service, f.dependency, f.environment));
+  const incidents = ofIncidents.list.filter(({ finding: f }) => fits(f.title, f.lines?.cause, f.service, f.dependency, f.environment));
   const firing = count('firing') + ofIncidents.count;
   const isKnown = ofIncidents.got.state === 'loaded';
   const unrouted = of.rules.filter((r) => of.notifies && r.routing && routingWords(r.routing) === noRoute).length;

@@ -19,8 +19,8 @@ import { MuteButton } from './mute';
 import { Receivers } from './receivers';
 import { ThresholdButton } from './threshold';
 
-const stateWords: Record<RuleState | Episode['state'], string> = {
-  firing: 'Firing', pending: 'Pending', failing: 'Failing', ok: 'OK', new: 'Starting', unused: 'Unused', resolved: 'Resolved',
+const stateWords: Record<RuleState | Episode['state'] | 'ended', string> = {
+  firing: 'Firing', pending: 'Pending', failing: 'Failing', ok: 'OK', new: 'Starting', unused: 'Unused', resolved: 'Resolved', ended: 'Ended',
 };
 
 export const State = ({ of }: { of: keyof typeof stateWords }) => <span class={`alert-state ${of}`}>{stateWords[of]}</span>;
@@ -105,7 +105,7 @@ export function Episodes({ list, named }: { list: Episode[]; named?: boolean }) 
       <ul class="episodes">
         {(all ? list : list.slice(0, first)).map((e, i) => (
           <li key={i}>
-            <State of={e.state} />
+            <State of={e.outcome ? 'ended' : e.state} />
             <p><b><bdi>{named ? titleOf(e) : kindWords(e.labels)}</bdi></b> {timeWords(e.since, e.resolvedAt)} <span class="quiet"><EpisodeWords of={e} /></span> {!e.resolvedAt && <Muted by={e.mutes} />} <Receivers delivery={e.delivery} /></p>
             <TracesLink of={e} />
           </li>

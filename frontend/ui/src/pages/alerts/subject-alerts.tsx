@@ -10,7 +10,7 @@ import { RuleLists, useRules } from './rule-lists';
 /** The alerts and objectives that watch a service, an operation or a dependency, with links to create more. */
 export function SubjectAlerts({ subject }: { subject: Subject }) {
   const got = useRules();
-  const ofIncidents = useIncidentAlerts({ service: subject.of === 'service' ? subject.service.name : subject.name, environment: currentEnvironment() });
+  const ofIncidents = useIncidentAlerts(subject.of === 'service' ? subject.service : { name: subject.name });
   // No query selects the folded operations.
   const watchable = subject.of !== 'service' || subject.operation !== otherOperations;
   return (

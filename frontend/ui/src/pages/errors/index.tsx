@@ -11,6 +11,7 @@ import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { Findings } from '../../components/overview/findings';
 import { useHealth } from '../../components/overview/use-health';
+import { isAbout } from '../../model/alerts';
 import type { ErrorGroup, ErrorGroups, Finding } from '../../model/answers';
 import { clockTime } from '../../model/figures';
 import { concerns } from '../../model/findings';
@@ -45,7 +46,7 @@ export default function ErrorsPage() {
   const [ready, setReady] = useState(false);
   const found = useHealth(range, ready, service.name || undefined, service.name ? '' : namespaces);
   const list = found.open.filter((f) => !service.name || concerns(f, service));
-  const alerts = found.alerts.filter((a) => !service.name || a.services?.includes(service.name));
+  const alerts = found.alerts.filter((a) => !service.name || isAbout(a, service));
   const errors = <Errors open={found.known.open} incidents={<Findings found={found} list={list} alerts={alerts} range={range} />} onLoaded={setReady} />;
   return <ErrorsOf.Provider value={{ ...(service.name ? { subject: serviceSubject(service) } : { namespaces }), isTab: false }}><div class="page errors">{errors}</div></ErrorsOf.Provider>;
 }

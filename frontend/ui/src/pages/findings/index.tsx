@@ -14,6 +14,7 @@ import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import type { History, Incident } from '../../model/answers';
 import { present } from '../../model/clock';
+import { byUrgency } from '../../model/findings';
 import { plural } from '../../model/format';
 import { endOf, withRecent } from '../../model/incidents';
 import { rangeParams, rangeQuery, type TimeRange } from '../../model/time-range';
@@ -70,7 +71,7 @@ function Past() {
 
 function Days({ history: h, filter, range }: { history: History; filter: string; range?: TimeRange }) {
   const days = new Map<string, Incident[]>();
-  for (const i of h.incidents.filter(({ finding: f }) => `${f.title} ${f.summary} ${f.lines?.impact} ${f.service} ${f.severity}`.toLowerCase().includes(filter))) {
+  for (const i of h.incidents.filter(({ finding: f }) => `${f.title} ${f.summary} ${f.lines?.impact} ${f.lines?.cause} ${f.service} ${f.severity}`.toLowerCase().includes(filter))) {
     const day = !endOf(i) ? ongoing : new Date(i.since).toLocaleDateString('en-GB', { weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' });
     days.set(day, [...(days.get(day) ?? []), i]);
   }
@@ -90,7 +91,7 @@ function Days({ history: h, filter, range }: { history: History; filter: string;
       {[...days].sort(([a], [b]) => Number(b === ongoing) - Number(a === ongoing)).map(([day, list]) => (
         <section key={day} class="panel" aria-label={day}>
           <div class="panel-head"><h2>{day}</h2></div>
-          <IncidentTable incidents={list} />
+          <IncidentTable incidents={day === ongoing ? list.toSorted((a, b) => byUrgency(a.finding, b.finding)) : list} />
         </section>
       ))}
       <p class="quiet">

@@ -1,6 +1,6 @@
 import { severalEnvironments } from '../../state/environments';
 import { useStore } from '../../state/store';
-import { Lines, Severity } from '../../components/overview/finding-lines';
+import { Cause, Lines, Severity } from '../../components/overview/finding-lines';
 import { incidentHref } from '../../components/overview/finding-links';
 import { Muted } from '../../components/overview/muted';
 import { ReviewTag } from '../../components/overview/review-tag';
@@ -11,7 +11,7 @@ import { clockTime } from '../../model/figures';
 import { failedRequests, incidentTone, withNames } from '../../model/findings';
 import { axisOf, clockTicks, endOf } from '../../model/incidents';
 
-/** One row for each incident, with a bar for its time. An open one also has its three lines. */
+/** One row for each incident, with a bar for its time. An open one has its three lines, and any other its cause. */
 export function IncidentTable({ incidents }: { incidents: Incident[] }) {
   const several = useStore(severalEnvironments) || new Set(incidents.map((i) => i.finding.environment)).size > 1;
   const now = present();
@@ -30,7 +30,7 @@ export function IncidentTable({ incidents }: { incidents: Incident[] }) {
             <span class="quiet">{several && <bdi>{inEnvironment(f.environment)}</bdi>}{tenant && <> · <bdi>{tenant}</bdi></>}</span>{' '}
             <ReviewTag of={review} /> {!end && !tenant && <Muted by={f.mutes} />}
           </p>
-          {!end && !isDismissed && <Lines of={f} />}
+          {end || isDismissed ? <Cause of={f} /> : <Lines of={f} />}
         </th>
         <td class="number">{clockTime(since, false, end ? since : now)}</td>
         <td class="number">{lengthWords((end ?? now) - since)}</td>

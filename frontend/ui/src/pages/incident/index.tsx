@@ -29,9 +29,10 @@ import { incidentConditions } from '../../model/mutes';
 import { MuteButton } from '../alerts/mute';
 import { Customers } from './customers';
 import { Difference, useDifference, versionOf } from './difference';
-import { caveatsOf, deploymentsOf, factsOf, momentsOf, quotesOf, scopeOf, surroundings, type Fact } from './facts';
+import { caveatsOf, factsOf, quotesOf, scopeOf, tallyOf, type Fact } from './facts';
 import { markdownOf } from './markdown';
 import { ReviewButtons } from './review';
+import { deploymentsOf, momentsOf, surroundings } from './timeline';
 
 /** The page of one incident, whatever the time range and the environment. */
 export default function IncidentPage({ params: { id } }: PageProps) {
@@ -74,7 +75,7 @@ function useTimeline(i: Incident, now: number) {
   return { marks, moments: momentsOf(i, marks, alerts, now), missing };
 }
 
-/** Returns an incident with exact counts once they have loaded, if its spans allow them. A costly count waits
+/** Returns the exact counts of an incident once they have loaded, if its spans allow them. A costly count waits
  * for a click on the control. */
 function useCounted(i: Incident) {
   const [asked, setAsked] = useState(false);
@@ -82,9 +83,10 @@ function useCounted(i: Incident) {
   const got = useCached(`counts of ${i.id} ${wanted}`, versionOf(i), async (signal) =>
     (wanted && i.finding.harm ? getIncidents({ id: i.id, environment: '', count: 'true' }, signal) : { value: null, incomplete: null }));
   const counted = got.state === 'loaded' ? got.answer.value?.incidents.find((o) => o.tenant === i.tenant) : undefined;
-  if (counted?.finding.counted && counted.finding.until === i.finding.until) return { counted: { ...i, finding: counted.finding, seen: counted.seen } };
-  if (!wanted) return { counted: i, control: <button type="button" class="button" onClick={() => setAsked(true)}>Count requests</button> };
-  return { counted: i, control: asked && <p class="quiet" role="status">{counted || got.state === 'failed' ? 'The requests could not be counted.' : 'Counting…'}</p> };
+  const tally = tallyOf(i, counted);
+  if (tally) return { tally };
+  if (!wanted) return { control: <button type="button" class="button" onClick={() => setAsked(true)}>Count requests</button> };
+  return { control: asked && <p class="quiet" role="status">{counted || got.state === 'failed' ? 'The requests could not be counted.' : 'Counting…'}</p> };
 }
 
 function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: string }) {
@@ -92,7 +94,8 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
   const now = Number(useRange().version);
   const { marks, moments, missing } = useTimeline(i, now);
   const difference = useDifference(i);
-  const { counted, control } = useCounted(i);
+  const { tally, control } = useCounted(i);
+  const facts = factsOf(i, tally);
   const end = endOf(i);
   const around = rangeAround(f, now);
   const breakdown = difference.hrefOf && !difference.ofFailures ? [{ text: 'Breakdown', to: difference.hrefOf() }] : [];
@@ -111,7 +114,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
         <h1>{withNames(f)}</h1>
         <ReviewButtons incident={i} readOnly={readOnly} />
         {isMutable && <MuteButton of={incidentConditions(f)} mutes={f.mutes} />}
-        <CopyButton text={() => markdownOf(counted, moments, difference.changes, links)} what="the incident" caption="Copy as Markdown" />
+        <CopyButton text={() => markdownOf(i, facts, moments, difference.changes, links)} what="the incident" caption="Copy as Markdown" />
       </header>
       <section class={`finding ${incidentTone(f, end)}`} aria-label="Summary">
         <div class="finding-words">
@@ -124,7 +127,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
           {f.summary && (
             <details class="incident-details">
               <summary>Details</summary>
-              <p>{withNames(f, counted.finding.summary)}</p>
+              <p>{withNames(f, f.summary)}</p>
               {quotesOf(f).map(([heading, text]) => (
                 <div key={heading}>
                   <b>{heading}</b>
@@ -152,9 +155,9 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
       </section>
       <div class="panels">
         <section class="panel" aria-label="Numbers">
-          <div class="panel-head"><h2>Numbers</h2>{!end && <p class="quiet">As of {clockTime(counted.seen)}</p>}{control}</div>
+          <div class="panel-head"><h2>Numbers</h2>{!end && <p class="quiet">As of {clockTime(i.seen)}</p>}{control}</div>
           <dl class="incident-facts">
-            {factsOf(counted).map((fact) => <div key={fact.name}><dt class="quiet">{fact.name}</dt><dd>{door(fact)}</dd></div>)}
+            {facts.map((fact) => <div key={fact.name}><dt class="quiet">{fact.name}</dt><dd>{door(fact)}</dd></div>)}
           </dl>
         </section>
         {f.affected?.attribute && <Customers of={i} />}

@@ -6,8 +6,9 @@ import { endOf } from '../../model/incidents';
 import { codeBlock, inlineCode } from '../../model/markdown';
 import { formatChange, operationName } from '../breakdown/parts';
 import type { Path } from '../breakdown/tree';
-import { caveatsOf, factsOf, quotesOf, type Moment } from './facts';
+import { caveatsOf, quotesOf, type Fact } from './facts';
 import { failureWords } from './failures';
+import type { Moment } from './timeline';
 
 /** A reader may be in any time zone. */
 const utc = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
@@ -17,7 +18,7 @@ const item = (text: string, subject?: string): string => `- ${text}${subject ? `
 const section = (heading: string, lines: string[]): string[] => (lines.length > 0 ? [`### ${heading}`, lines.join('\n')] : []);
 
 /** Returns an incident as Markdown. All text from spans and users is in code. */
-export function markdownOf(i: Incident, moments: Moment[], changes: Path[], links: Link[]): string {
+export function markdownOf(i: Incident, facts: Fact[], moments: Moment[], changes: Path[], links: Link[]): string {
   const f = i.finding;
   const end = endOf(i);
   // The address has neither the reader's time range nor their environment.
@@ -30,7 +31,7 @@ export function markdownOf(i: Incident, moments: Moment[], changes: Path[], link
     ...(f.lines ? [[item('Impact:', f.lines.impact), item('Cause:', f.lines.cause), item('Evidence:', f.lines.evidence)].join('\n')] : []),
     ...caveatsOf(i),
     ...(f.summary ? section('Details', [inlineCode(f.summary)]) : []),
-    ...section('Numbers', factsOf(i).map((fact) => item(`${fact.name}:${fact.value ? ` ${fact.value}` : ''}`, fact.subject))),
+    ...section('Numbers', facts.map((fact) => item(`${fact.name}:${fact.value ? ` ${fact.value}` : ''}`, fact.subject))),
     ...quotesOf(f).flatMap(([heading, text]) => section(heading, [codeBlock(text)])),
     ...section('Timeline', moments.map((m) => item(`${utc(m.at)}: ${m.what}${m.link ? ` [${m.link.text}](${address(m.link.id)})` : ''}`, m.subject))),
     ...section('Call paths that differ', changes.map(change)),

@@ -1,6 +1,5 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { getGraph } from '../../api/graph';
-import { hidesIncidents, warningsOf } from '../../api/lacks';
 import { useCached } from '../../api/use-cached';
 import { announce } from '../../state/announce';
 import { useShortcuts } from '../../state/keyboard';
@@ -12,7 +11,7 @@ import { Banner } from '../../components/banner';
 import { Estimated } from '../../components/estimated';
 import { Icon } from '../../components/icon';
 import { Findings } from '../../components/overview/findings';
-import { useHealth, type Found } from '../../components/overview/use-health';
+import { isCalm, useHealth, type Found } from '../../components/overview/use-health';
 import { useTitle } from '../../components/use-title';
 import { RolesNote } from '../../components/roles-note';
 import { clockRange, clockTime } from '../../model/figures';
@@ -115,9 +114,6 @@ function OwnGraph({ service, found, range }: { service: string; found: Found; ra
   const loaded = useCached(`graph ${range.name} of ${service}`, range.version, (signal) => getGraph(range, service, signal));
   return <Answered of={loaded} what="the map">{(g) => <Shown graph={g} service={service} found={found} range={range} />}</Answered>;
 }
-
-const isCalm = ({ best, ruled, known, hidden }: Found): boolean => !hidden.incidents && !hidden.alerts && best.state === 'loaded' && ruled.state === 'loaded' && !best.answer.incomplete
-  && !known.preliminary && !warningsOf(best.answer.value).some(hidesIncidents) && known.open.length + known.firing.length === 0;
 
 function Shown({ graph: counted, service, found, range }: { graph: Graph; service: string; found: Found; range: ShownRange }) {
   const graph = useMemo(() => markedGraph(counted, found.known), [counted, found.known]);

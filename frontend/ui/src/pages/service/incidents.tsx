@@ -2,8 +2,10 @@ import { getMatches } from '../../api/span-matches';
 import { useCached } from '../../api/use-cached';
 import type { Deployment } from '../../api/versions';
 import type { ShownRange } from '../../state/range';
+import { Cause } from '../../components/overview/finding-lines';
 import { Findings, IncidentLink } from '../../components/overview/findings';
 import type { Found } from '../../components/overview/use-health';
+import { isAbout } from '../../model/alerts';
 import type { Finding } from '../../model/answers';
 import { blames, concerns, wordsOf } from '../../model/findings';
 import type { Row } from '../../model/service-map';
@@ -41,14 +43,14 @@ export function Incidents({ subject: { service, operation }, row, found, range, 
   });
   const verdict = (f: Finding) => isCertain(f) || (got.state === 'loaded' ? got.answer.value.get(keyOf(f)) : undefined);
   const elsewhere = all.filter((f) => !f.until && verdict(f) === false);
-  const alerts = found.alerts.filter((a) => a.services?.includes(service.name) && (operation === undefined || a.operation === operation));
+  const alerts = found.alerts.filter((a) => isAbout(a, service) && (operation === undefined || a.operation === operation));
   return (
     <>
-      <Findings found={found} list={all.filter(verdict)} alerts={alerts} range={range} marks={marks} />
+      <Findings found={found} list={all.filter(verdict)} alerts={alerts} range={range} marks={marks} isSorting={doubtful.length > 0 && got.state === 'loading'} />
       {elsewhere.length > 0 && (
         <section class="panel elsewhere" aria-label="Elsewhere in this service">
           <div class="panel-head"><h2>Elsewhere in this service</h2></div>
-          {elsewhere.map((f) => <IncidentLink key={keyOf(f)} of={f} />)}
+          {elsewhere.map((f) => <div key={keyOf(f)}><IncidentLink of={f} /><Cause of={f} /></div>)}
         </section>
       )}
     </>

@@ -41,7 +41,7 @@ export default function ServicesPage() {
   return (
     <div class="page">
       <h1 class="sr-only">Services</h1>
-      <Findings found={found} range={range} marks={marks} />
+      <Findings found={found} range={range} marks={marks} givesAllClear />
       <RolesNote of={overview} />
       <Answered of={overview} what="services">{(o) => <List overview={o} known={found.known} range={range} marks={marks} />}</Answered>
     </div>
