@@ -19,6 +19,9 @@ type Fall struct {
 	Share float64 `json:"share"`
 }
 
+// clarity is higher for a fall that chance explains less.
+func (f *Fall) clarity() float64 { return f.Share * f.Share * f.Usual * float64(f.To-f.From) }
+
 // newFall returns the clearest fall, if it begins in a minute or later, and lasts up to another. Chance must not explain
 // it, because traces are read for it.
 func (e *Entry) newFall(earliest, reaching int) (best *Fall) {

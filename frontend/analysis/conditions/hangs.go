@@ -8,8 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/analysis/significance"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
@@ -55,7 +57,7 @@ type suspect struct {
 	hang        *Hang
 }
 
-// addHangs counts the hung requests of one service's entries. The falls that begin together share one check.
+// addHangs counts the hung requests of one service's entries. Falls at the same time share the check of the clearest.
 func (j *judge) addHangs(ctx context.Context, entries []*Entry) {
 	var suspects []*suspect
 	for _, e := range entries {
@@ -63,11 +65,13 @@ func (j *judge) addHangs(ctx context.Context, entries []*Entry) {
 			suspects = append(suspects, s)
 		}
 	}
-	slices.SortStableFunc(suspects, func(a, b *suspect) int { return cmp.Compare(b.fall.Share, a.fall.Share) })
+	slices.SortStableFunc(suspects, func(a, b *suspect) int {
+		return cmp.Or(cmpbool.FalseFirst(a.known == nil, b.known == nil), cmp.Compare(b.fall.clarity(), a.fall.clarity()))
+	})
 	for i, s := range suspects {
-		isAlike := func(o *suspect) bool { return IsNear(o.fall.From, s.fall.From) && o.fall.To+minPause > s.fall.To }
-		if at := slices.IndexFunc(suspects[:i], isAlike); at >= 0 {
+		if at := slices.IndexFunc(suspects[:i], s.isPartOf); at >= 0 {
 			s.hang = suspects[at].hang
+			s.beginAt(max(s.fall.From, suspects[at].fall.From))
 		} else if j.hangChecks++; j.hangChecks <= maxChecks || s.known != nil {
 			var err error
 			s.hang, err = j.hangOf(ctx, s)
@@ -85,6 +89,19 @@ func (j *judge) addHangs(ctx context.Context, entries []*Entry) {
 			s.addHung(s.fall)
 			s.hung = s
 		}
+	}
+}
+
+// isPartOf reports whether the check of another suspect holds for this one too. A far deeper fall may hang all the same.
+func (s *suspect) isPartOf(o *suspect) bool {
+	isMeanwhile := s.fall.From < o.fall.To && o.fall.From < s.fall.To && s.fall.To < o.fall.To+minPause
+	return isMeanwhile && (o.hang != nil || s.fall.Share < 2*o.fall.Share)
+}
+
+// beginAt corrects the start of a new fall, which counts show only roughly.
+func (s *suspect) beginAt(from rollups.Minute) {
+	if s.known == nil && from+1 < s.fall.To {
+		s.fall.From = from
 	}
 }
 
@@ -138,6 +155,11 @@ func (e *Entry) noteHang(c *Condition) {
 	if all := c.During(max(c.Onset(), s.fall.From), c.Last+1); all.Hangs() && 2*all.Hung >= s.fall.Share*all.Requests {
 		c.Hang = s.hang
 	}
+	if c.Hang != nil && !c.isKnown { // a number of missing requests is less sure than one of failures
+		latest := c.During(max(c.Onset()+1, c.Last+1-busyMinutes), c.Last+1)
+		weight := e.weight(0, e.running())
+		c.Critical = significance.AtLeast(latest.Harmed/weight, latest.Requests/weight) > outageShare
+	}
 }
 
 // hangCheck compares some minutes of a fall with those before it.
@@ -185,7 +207,7 @@ func (h *hangCheck) check(ctx context.Context, least float64) (*Hang, error) {
 	if err != nil {
 		return nil, err
 	}
-	pods, err := h.readPods(ctx) // orphans are enough without them
+	pods, err := h.readPods(ctx, len(orphans) == 0 && h.known == nil) // orphans are enough without them
 	hang := pods.silent(h.node(), len(orphans) > 0)
 	if len(orphans) == 0 {
 		return hang, err
@@ -234,7 +256,23 @@ func (h *hangCheck) addedOrphans(ctx context.Context, least float64) ([]orphan, 
 	if isLossy, err := h.losesSingleSpans(ctx); isLossy || err != nil {
 		return nil, err
 	}
-	return found, nil
+	if h.known == nil {
+		err = h.dateBy(ctx, len(earlier), stored)
+	}
+	return found, err
+}
+
+// dateBy lets a new fall begin with its orphans, apart from some usual ones.
+func (h *hangCheck) dateBy(ctx context.Context, usual int, stored float64) error {
+	all, err := h.orphans(ctx, minutes{h.before.from, h.during.to}, stored)
+	if len(all) <= 2*usual+1 || len(all) >= 2*sampledTraces { // a full page lacks the oldest
+		return err
+	}
+	slices.SortFunc(all, func(a, b orphan) int { return cmp.Compare(a.Start, b.Start) })
+	h.beginAt(rollups.OfNanos(all[2*usual+1].Start))
+	h.before = minutes{h.fall.From - thinMinutes, h.fall.From}
+	h.during.to = max(h.during.to, h.fall.From+2)
+	return err
 }
 
 // orphans samples those of some minutes. If a root has succeeded, only a span between the two is lost.

@@ -46,11 +46,12 @@ type podRates struct {
 
 type podCounts map[rollups.Node]map[pod]podRates
 
-func (h *hangCheck) readPods(ctx context.Context) (podCounts, error) {
+// readPods sets podRates.atFirst only if it is asked to.
+func (h *hangCheck) readPods(ctx context.Context, withFirst bool) (podCounts, error) {
 	all := podCounts{}
 	during := h.whole()
 	windows := []minutes{h.before, during}
-	if first := (minutes{h.fall.From + 2, h.fall.From + 4}); h.known == nil && first.to < during.to {
+	if first := (minutes{h.fall.From + 2, h.fall.From + 4}); withFirst && first.to < during.to {
 		windows = append(windows, first)
 	}
 	for _, in := range windows {
@@ -117,9 +118,10 @@ func (all podCounts) lossOf(n rollups.Node) podLoss {
 	return loss
 }
 
-// isOfPods reports whether some pods are silent while the others go on as before.
-func (l *podLoss) isOfPods() bool {
-	return l.Pods != nil && l.left > max(l.rest, 0) && math.Abs(l.rest) <= l.silent/2
+// isOfPods reports whether some pods are silent while the others go on as before. If orphans have shown the
+// hang already, it is enough that the others have not taken over.
+func (l *podLoss) isOfPods(hasOrphans bool) bool {
+	return l.Pods != nil && l.left > max(l.rest, 0) && (math.Abs(l.rest) <= l.silent/2 || hasOrphans && l.rest > -l.silent)
 }
 
 // silent returns the hang that silent pods show, or nil. It takes a second sign: orphans, probes that the pods still
@@ -131,12 +133,12 @@ func (all podCounts) silent(entry rollups.Node, hasOrphans bool) *Hang {
 	for _, n := range slices.SortedFunc(maps.Keys(all), rollups.Node.Compare) {
 		loss := all.lossOf(n)
 		isSure = isSure || loss.Pods == nil && loss.rest >= own.silent/2
-		if loss.isOfPods() && loss.silent > worst.silent {
+		if loss.isOfPods(hasOrphans) && loss.silent > worst.silent {
 			worst = loss
 		}
 	}
 	switch {
-	case own.isOfPods() && isSure:
+	case own.isOfPods(hasOrphans) && isSure:
 		return &own.Hang
 	case own.Pods == nil && worst.Pods != nil:
 		return &worst.Hang
