@@ -12,7 +12,7 @@ import (
 )
 
 type findingsAnswer struct {
-	// Findings is empty if nothing is wrong. It has one entry for each incident, and at most 20. An
+	// Findings is empty if nothing is wrong. It has at most 20 incidents, the most urgent first, and muted ones last. An
 	// incident that goes on after the end of the range is ongoing, with its impact up to then.
 	Findings []*findings.Finding `json:"findings"`
 	// Reviews are by the IDs of incidents.

@@ -25,8 +25,9 @@ func TestFindings(t *testing.T) {
 		t.Fatal(body)
 	}
 	f := found[0]
-	want := `33 % of the calls to pay (charge) fail since 22:29 UTC, of 300 calls; before it was 0 %. ` +
-		`100 % of the failed calls have resource.service.version = "2 \"b\"", and 0 % of the others. The most common error is "no key". About 100 requests failed because of it.`
+	want := `33 % of the requests to pay (charge) fail since 22:29 UTC. 33 % of the calls to pay fail. ` +
+		`Error rate of pay (charge): 0 % → 33 % on average, in 300 calls. ` +
+		`100 % of the failed calls have resource.service.version = "2 \"b\"", and 0 % of the others. The most common error is "no key". About 100 requests failed.`
 	if f.Summary != want || len(f.Causes) != 1 || f.Causes[0].Value != `2 "b"` || f.Since != comparedStart.UnixMilli()+900e3 ||
 		f.Selection != `{ resource.service.name = "pay" && span:operation = "charge" && kind = server && span:outcome = "failed" }` {
 		t.Errorf("%s\n%s", f.Summary, body)

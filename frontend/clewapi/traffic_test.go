@@ -454,7 +454,7 @@ func TestPagesTellNamespacesApart(t *testing.T) {
 	if found := askSite[traceList](s, "search", "service", "pay", namespaceParam, "", "limit", "1000"); len(found.Traces) != 300 {
 		t.Errorf("%d traces without a namespace", len(found.Traces))
 	}
-	if f := s.onlyFinding(); f.Service != "pay" || *f.ServiceNamespace != "us" || f.Title != "100 % of the calls to us/pay fail" || s.count(f.Query) != 600 {
+	if f := s.onlyFinding(); f.Service != "pay" || *f.ServiceNamespace != "us" || !strings.Contains(f.Title, " to us/pay (") || s.count(f.Query) != 600 {
 		t.Errorf("finding: %+v", f)
 	}
 }

@@ -103,7 +103,7 @@ func TestPageDoesNotWaitForItsExplanation(t *testing.T) {
 		p.send(visits{to: 60, faults: []fault{down("db1", 30, 48)}})
 		p.failToExplain()
 		p.until(36, "firing web")
-		p.wantLast("webhook", "no cause found")
+		p.wantLast("webhook", "No cause was found")
 		first := p.only()
 		check := func(when string) {
 			t.Helper()

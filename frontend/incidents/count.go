@@ -18,10 +18,7 @@ import (
 // Both can take seconds.
 const countedFor = 5 * time.Minute
 
-// countWithin is how long after its final form an incident may be counted in the background.
-const countWithin = time.Hour
-
-// manySpans is the number of spans in an hour from which a count takes seconds. With fewer, each page counts for itself.
+// manySpans is the number of spans in an hour from which a count takes seconds.
 const manySpans = 2_000_000
 
 // isCostlyToCount reports whether an incident has something to count among manySpans. Its first hour may have just
@@ -106,41 +103,6 @@ func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record, wi
 		s.grow(r, map[*record]*findings.Finding{r: f}, &observation{at: o.at})
 	}
 	return nil
-}
-
-// countEnded stores the counts of one incident that has got its final form, so that its page needs no detection. No
-// other tenant's alerts may wait for it, so it needs a free turn of those without notifications. An incident that was
-// found long after its end is left out, because a backlog may have many.
-func (w *worker) countEnded(ctx context.Context, s *state) error {
-	r := s.find(func(r *record) bool {
-		final := r.Until + overlap.Milliseconds()
-		isDue := !r.isOpen() && r.Opened < final && final < s.Examined.Until && elapsed(final, s.Examined.Until) < countWithin
-		hasPage := r.PartOf == "" && r.Reduced == "" && r.isListed()
-		return isDue && hasPage && s.isCostlyToCount(r) && r.Counts == nil && !r.CountFailed
-	})
-	if r == nil {
-		return nil
-	}
-	select {
-	case w.otherTurns <- struct{}{}:
-		defer func() { <-w.otherTurns }()
-	default:
-		return nil
-	}
-	limited, cancel := context.WithTimeout(ctx, w.cfg.Timeout/2)
-	defer cancel()
-	d := w.detector(w.o.Querier, w.id)
-	d.ages = &w.ages
-	o, err := w.measure(limited, d, s, r)
-	switch {
-	case err != nil || limited.Err() != nil || len(failuresOf(&o.Answer)) > 0:
-		r.CountFailed = true
-	case len(o.Findings) > 0 && o.Findings[0].Until == r.Finding.Until:
-		r.Counts = o.Findings[0].Counted
-	default:
-		r.Counts = &findings.Counts{}
-	}
-	return w.save(ctx, s, nil)
 }
 
 // measure returns the finding of an incident with its counts, or none if its spans do not allow them.

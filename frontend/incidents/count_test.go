@@ -7,15 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
-	"github.com/oklog/ulid/v2"
-
 	"github.com/clewtrace/clew/frontend/analysis/affected"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -29,99 +25,6 @@ func (s *shop) enlarge() {
 	if err := errors.Join(err, s.worker.save(s.t.Context(), &state{Examined: examined}, nil)); err != nil {
 		s.t.Fatal(err)
 	}
-}
-
-// followToTheEnd runs rounds until a fault that ends by minute 30 has long had its final form. It returns how many
-// of them have tried to count it, which fails with an error unless that is nil.
-func (s *shop) followToTheEnd(of fault, failure error) (counts int) {
-	s.send(visits{to: 60, faults: []fault{of}})
-	find := s.find
-	defer func() { s.find = find }()
-	s.find = func(ctx context.Context, source spans.Counter, id tenant.ID, r findings.Request) (*findings.Answer, error) {
-		if r.Count != nil {
-			counts++
-			if len(s.urgentTurns) > 0 || len(s.otherTurns) == 0 {
-				s.t.Error("the count has the wrong turn")
-			}
-			if failure != nil {
-				return nil, failure
-			}
-		}
-		return find(ctx, source, id, r)
-	}
-	for m := 25.0; m <= 55; m += 5 {
-		s.roundAt(m)
-	}
-	return counts
-}
-
-func TestEndedIncidentIsCountedOnceInTheBackground(t *testing.T) {
-	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
-		of := randomFaults(rng, 1, 18, 2, 6, 8)[0]
-		s.enlarge()
-		counts := s.followToTheEnd(of, nil)
-		s.detections = 0
-		q := Query{ID: s.cardOf(s.page(), of).IncidentID, Count: true}
-		stored := s.history(q)[0].Finding
-		if counts != 1 || s.detections != 0 || stored.Counted == nil {
-			t.Fatalf("%d counts in the background, and %d detections for the page of %+v", counts, s.detections, stored)
-		}
-		fresh := s.history(Query{ID: q.ID, Count: true, CountedSpans: true})[0].Finding
-		got, _ := json.Marshal([]any{stored.Counted, stored.Details, stored.Summary})
-		want, _ := json.Marshal([]any{fresh.Counted, fresh.Details, fresh.Summary})
-		if _, some := fresh.Counted.Spans(of.failing == 0); len(some) == 0 || string(got) != string(want) {
-			t.Errorf("the record has %s\nand %d spans give %s", got, len(some), want)
-		}
-
-		s.shared.Clear()
-		s.detections = 0
-		s.send(visits{from: 20, to: 22, environment: "late"})
-		s.history(q)
-		if s.detections == 0 {
-			t.Error("it is not counted again after spans have arrived late")
-		}
-		s.stones = []Tombstone{{Seq: 1, ID: ulid.Make()}}
-		s.empty()
-		if f := s.history(q)[0].Finding; f.Counted != nil {
-			t.Errorf("after a deletion: %+v", f)
-		}
-	})
-}
-
-func TestFailedCountIsLeftToThePage(t *testing.T) {
-	inShop(t, 1, func(t *testing.T, s *shop) {
-		of := fault{place: "s1", from: 20, to: 26, failing: 1, message: "refused"}
-		s.enlarge()
-		counts := s.followToTheEnd(of, errors.New("no querier"))
-		f := s.history(Query{ID: s.cardOf(s.page(), of).IncidentID, Count: true})[0].Finding
-		if counts != 1 || f.Counted == nil {
-			t.Errorf("%d attempts in the background, and the page has %+v", counts, f)
-		}
-	})
-}
-
-func TestSmallTenantIsNotCountedInTheBackground(t *testing.T) {
-	inShop(t, 1, func(t *testing.T, s *shop) {
-		if counts := s.followToTheEnd(fault{place: "s1", from: 20, to: 26, failing: 1, message: "refused"}, nil); counts != 0 || len(s.page()) != 1 {
-			t.Errorf("%d counts for %+v", counts, s.page())
-		}
-	})
-}
-
-func TestCountIsPutOffWithoutAFreeTurn(t *testing.T) {
-	inShop(t, 1, func(t *testing.T, s *shop) {
-		of := fault{place: "s1", from: 20, to: 26, failing: 1, message: "refused"}
-		s.enlarge()
-		s.otherTurns <- struct{}{}
-		early := s.followToTheEnd(of, nil)
-		<-s.otherTurns
-		s.roundAt(56)
-		s.detections = 0
-		i := s.history(Query{ID: s.cardOf(s.page(), of).IncidentID, Count: true})[0]
-		if early != 0 || s.detections != 0 || i.Finding.Counted == nil || i.CostlyCount {
-			t.Errorf("%d counts without a turn, and %d detections for %+v", early, s.detections, i)
-		}
-	})
 }
 
 func TestOngoingIncidentSaysIfItsCountIsCostly(t *testing.T) {
@@ -158,7 +61,7 @@ func TestOnlyTheNumberOfCustomersIsStoredAndSent(t *testing.T) {
 		if err != nil || bytes.Contains(written, []byte("firm-")) {
 			t.Fatalf("%v: %s", err, written)
 		}
-		if !strings.Contains(fmt.Sprint(alert.Annotations), "requests of 13 customers failed, all route {id} in a sample.") {
+		if !strings.Contains(fmt.Sprint(alert.Annotations), "requests failed for 13 customers, mostly on route {id}.") {
 			t.Errorf("the alert says %v", alert.Annotations)
 		}
 

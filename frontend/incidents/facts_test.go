@@ -20,9 +20,8 @@ func withFacts(service, quote string) findings.Finding {
 	f := findings.Finding{Incident: service, Service: service, Kind: findings.Errors, Severity: findings.Major, Title: "stale", Summary: "Stale.", Calls: 3}
 	f.Since = time.Now().Add(-time.Minute).UnixMilli()
 	f.Facts = &findings.Facts{
-		Title:   findings.Clause{{Kind: "runsFail", Values: []string{service}}},
-		Figures: findings.Fact{Kind: "noFigures"},
-		Cause:   []findings.Fact{{Kind: "graphQL", Values: []string{quote}}},
+		Title: findings.Clause{{Kind: "runsFail", Values: []string{service}}},
+		Cause: []findings.Fact{{Kind: "graphQL", Values: []string{quote}}},
 	}
 	return f
 }
@@ -33,7 +32,7 @@ func TestSentencesFollowAnIncidentThatVanishes(t *testing.T) {
 		l.after(10 * time.Minute)
 		l.finds(withFacts("pay", "Cart"))
 		l.after(time.Minute, "fired pay")
-		const ongoing = "pay fails run after run since 00:09 UTC. The GraphQL operations that fail include Cart."
+		const ongoing = "pay fails run after run since 00:09 UTC. "
 		for _, a := range l.firing {
 			if got := a.Annotations["description"]; !strings.HasSuffix(got, "The GraphQL operations that fail include Cart.") {
 				t.Errorf("the alert says %q", got)
@@ -72,7 +71,7 @@ func TestSentencesWithoutKnownFactsStay(t *testing.T) {
 func TestFactsAreRemovedWithTheDetails(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		large := withFacts("cart", "")
-		large.Facts.Opening = findings.Clause{{Kind: "allSilent", Values: []string{"", strings.Repeat("unsaid", maxRecordBytes/5)}}}
+		large.Facts.Fault = findings.Clause{{Kind: "allSilent", Values: []string{"", strings.Repeat("unsaid", maxRecordBytes/5)}}}
 		l.finds(withFacts("pay", "hunter2"), large)
 		stop := l.start()
 		l.after(time.Minute, "fired pay", "fired cart")

@@ -7,8 +7,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // The cards show what Findings returns. The list, the incident's page and the terminal show what List returns.
@@ -38,6 +40,28 @@ func TestEveryReaderGetsTheSameLines(t *testing.T) {
 		p.wantLast("webhook", `"impact":"`+three.Impact, `"evidence":"`+three.Evidence, `"description":`+asMessage(t, three))
 		if p.only().Finding.Lines != nil {
 			t.Error("the lines are stored")
+		}
+	})
+}
+
+func TestIncidentThatReturnsHasOneStartAndOneImpact(t *testing.T) {
+	inPagedShop(t, func(t *testing.T, p *pagedShop) {
+		p.send(visits{to: 50, faults: []fault{down("s1", 30, 36), down("s1", 40, 50)}})
+		for ; p.next <= 45; p.next++ {
+			p.roundAt(p.next)
+		}
+		listed := p.history(Query{})
+		request := findings.Request{Start: time.Now().Add(-time.Hour), End: time.Now(), Causes: true}
+		a, err := p.FindingsOf(t.Context(), p.o.Querier, tenant.Single, request, nil)
+		if err != nil || len(a.Findings) != 1 || len(listed) != 1 || listed[0].Returned == 0 {
+			t.Fatalf("%v: the cards are %+v, and the list has %+v", err, a, listed)
+		}
+		i, card := listed[0], a.Findings[0]
+		if card.Since != i.Since || i.Finding.Since != i.Since || p.only().AlertSince != i.Since {
+			t.Errorf("it begins at %d, its card at %d, its text at %d and its alert at %d", i.Since, card.Since, i.Finding.Since, p.only().AlertSince)
+		}
+		if *card.Lines != *i.Finding.Lines || card.Harm.Lost != i.Finding.Harm.Lost {
+			t.Errorf("the card has %q, and the list %q", card.Lines, i.Finding.Lines)
 		}
 	})
 }

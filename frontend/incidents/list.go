@@ -205,7 +205,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 		s.rename(q.ID)
 	}
 	if q.ID != "" && stored != nil && user == nil {
-		stored.CostlyCount = stored.end() == 0 && s.isCostlyToCount(stored)
+		stored.CostlyCount = stored.Counts == nil && s.isCostlyToCount(stored)
 	}
 	if q.Count && q.ID != "" && user == nil { // a restricted user's querier would show only parts of the traces
 		if err := k.count(ctx, d, s, s.find(q.selects), q.CountedSpans); err != nil {

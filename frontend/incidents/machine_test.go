@@ -25,8 +25,8 @@ func sketch(text string) *findings.Finding {
 		f.Until = minute(to).UnixMilli()
 	}
 	f.Baseline = &findings.Interval{Start: minute(from - 5).UnixMilli(), End: f.Since}
-	f.Facts = &findings.Facts{Title: findings.Clause{{Kind: "asIs", Values: []string{text}}}, Figures: findings.Fact{Kind: "noFigures"}}
-	f.Facts.Opening = findings.Clause{{Kind: "asIs", Values: []string{"It fails"}}}
+	f.Facts = &findings.Facts{Title: findings.Clause{{Kind: "asIs", Values: []string{text}}}}
+	f.Facts.Fault = findings.Clause{{Kind: "asIs", Values: []string{"It fails"}}}
 	for _, word := range words[2:] {
 		switch key, value, _ := strings.Cut(word, "="); key {
 		case "op":
@@ -204,6 +204,8 @@ func TestEachFaultHasOneIncident(t *testing.T) {
 	}
 }
 
+func afterTitle(f *findings.Finding) string { return strings.TrimPrefix(f.Summary, f.Title) }
+
 func TestOldIncidentKeepsItsStartAndCallers(t *testing.T) {
 	s := &state{}
 	s.see(t, 1, "pay 0.. caller=guess")
@@ -214,7 +216,7 @@ func TestOldIncidentKeepsItsStartAndCallers(t *testing.T) {
 	r := s.Incidents[0]
 	_, isRestricted := r.Namespaces["web"]
 	want := sketch("pay 0.. caller=cart caller=web")
-	if f := r.Finding; len(s.Incidents) != 1 || f.Since != want.Since || *f.Baseline != *want.Baseline || f.Summary != want.Summary || !slices.Equal(f.Suffering, want.Suffering) || !isRestricted {
+	if f := r.Finding; len(s.Incidents) != 1 || f.Since != want.Since || *f.Baseline != *want.Baseline || afterTitle(f) != afterTitle(want) || !slices.Equal(f.Suffering, want.Suffering) || !isRestricted {
 		text, _ := json.Marshal(s)
 		t.Errorf("%s", text)
 	}
@@ -261,8 +263,8 @@ func TestEachSpellCountsOnce(t *testing.T) {
 		s.expire(minute(20), 0)
 		f := s.withSpells(s.Incidents[0])
 		f.Describe(minute(20))
-		want := fmt.Sprintf("%s About %g requests failed because of it. Affected callers", sketch("pay 0..").Summary, lost)
-		if minuteOf(f.Since) != 0 || f.Harm.Lost != lost || !strings.HasPrefix(f.Summary, want) {
+		want := fmt.Sprintf("%s About %g requests failed. Affected callers", afterTitle(sketch("pay 0..")), lost)
+		if minuteOf(f.Since) != 0 || f.Harm.Lost != lost || !strings.HasPrefix(afterTitle(f), want) {
 			t.Errorf("%g are lost since minute %g: %s", f.Harm.Lost, minuteOf(f.Since), f.Summary)
 		}
 	}

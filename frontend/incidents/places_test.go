@@ -127,7 +127,7 @@ func TestPlacesOnDemand(t *testing.T) {
 		want    []string
 		title   string
 	}{
-		"failing pods":     {"", failingNode, []string{"node node-1"}, "node node-1 of cluster east"},
+		"failing pods":     {"", failingNode, []string{"node node-1"}, "The node node-1 "},
 		"behind a gateway": {"gateway", failingNode, []string{"node node-1"}, "11 services"},
 		"slow pods": {"gateway", func(r *served) {
 			if r.during() && r.node == "node-1" {
@@ -135,7 +135,7 @@ func TestPlacesOnDemand(t *testing.T) {
 			}
 		}, []string{"node node-1"}, "slow"},
 		"a dead node": {"gateway", func(r *served) { r.isLost = r.during() && r.node == "node-1" }, []string{"node node-1"}, "down"},
-		"a zone":      {"gateway", func(r *served) { r.fails = r.during() && r.zone == "zone-1" }, []string{"zone zone-1"}, "of zone zone-1"},
+		"a zone":      {"gateway", func(r *served) { r.fails = r.during() && r.zone == "zone-1" }, []string{"zone zone-1"}, "The zone zone-1 "},
 		"a dead zone": {"gateway", func(r *served) { r.isLost = r.during() && r.zone == "zone-1" }, []string{"zone zone-1"}, "down"},
 		"a namesake in another cluster": {"", func(r *served) {
 			failingNode(r)
@@ -143,14 +143,14 @@ func TestPlacesOnDemand(t *testing.T) {
 				r.node = "node-1"
 				r.cluster = "west"
 			}
-		}, []string{"node node-1"}, "of cluster east"},
+		}, []string{"node node-1"}, "in the cluster east"},
 		"services whose SDK detects no zone": {"", func(r *served) {
 			failingNode(r)
 			if r.service > "geo" {
 				r.zone = ""
 				r.cluster = ""
 			}
-		}, []string{"node node-1"}, "of cluster east"},
+		}, []string{"node node-1"}, "in the cluster east"},
 		"a bad release at the same time": {"", func(r *served) {
 			failingNode(r)
 			if r.during() && r.service == "cart" && r.node != "node-1" {
@@ -199,7 +199,7 @@ func TestPlacesOnDemand(t *testing.T) {
 func checkPlace(t *testing.T, f *findings.Finding, title string, minutes int) {
 	t.Helper()
 	t.Log(f.Summary)
-	if !strings.Contains(f.Title, title) || f.Severity == findings.Minor {
+	if !strings.Contains(f.Summary, title) || f.Severity == findings.Minor {
 		t.Errorf("%s: %s; want a page about %q", f.Severity, f.Title, title)
 	}
 	for _, service := range clusterServices {

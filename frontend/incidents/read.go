@@ -103,7 +103,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 			out.Sidecars[f.IncidentID] = stored.Sidecars
 		}
 	}
-	slices.SortStableFunc(out.Findings, findings.ByHarm)
+	slices.SortStableFunc(out.Findings, findings.ByUrgency)
 	if crowded && len(out.Findings) == findings.MaxFindings && !isAdvised {
 		out.Lacks.Add(findings.NewLack(findings.LackMoreFindings, "there may be more incidents than these").Because("ask for one service"))
 	}

@@ -25,7 +25,7 @@ type record struct {
 	AffectedIn map[string][]string `json:"affectedIn,omitempty"`
 	// Owners has one for each place that it has blamed.
 	Owners []owner `json:"owners,omitempty"`
-	// AlertSince is the first guess at Since, which its alerts keep.
+	// AlertSince is the Since that it had when it first alerted, which its alerts keep.
 	AlertSince int64 `json:"alertSince,omitempty"`
 	// FoundSince is the start that the detection gave Finding, which may have kept another.
 	FoundSince int64 `json:"foundSince,omitempty"`
@@ -68,10 +68,8 @@ type record struct {
 	Recompute bool `json:"recompute,omitempty"`
 	// Retries counts the rounds that have read its traces again, because it had ended with CauseUnread.
 	Retries int `json:"retries,omitempty"`
-	// Counts are those of the final form of Finding. They are empty if its spans allow none. CountFailed is set instead
-	// if the spans could not be read.
-	Counts      *findings.Counts `json:"counts,omitempty"`
-	CountFailed bool             `json:"countFailed,omitempty"`
+	// Counts are those of the final form of Finding. Only releases up to 0.6.0 store them.
+	Counts *findings.Counts `json:"counts,omitempty"`
 
 	// standIns is the result of state.standInsOf. Only Keeper.list sets it.
 	standIns []string

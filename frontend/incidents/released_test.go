@@ -17,14 +17,14 @@ func TestIncidentOfRelease(t *testing.T) {
 		impact string
 	}{
 		"03fa2427": {100, "About 100 requests failed."},
-		"4d53d9ba": {96, "About 96 requests of 5 customers failed, all POST /order in a sample. Affected callers: web."},
+		"4d53d9ba": {96, "About 96 requests failed for 5 customers, mostly on POST /order. Affected callers: web."},
 	} {
 		r := storedByRelease(t, commit)
 		if !r.isOpen() || r.Finding.Service != "checkout" || int(r.Finding.Harm.Lost) != want.lost {
 			t.Errorf("the incident of %s is %+v", commit, r.Finding)
 		}
 		three := r.listed().Finding.Lines
-		if three.Impact != want.impact || !strings.HasPrefix(three.Evidence, "Errors of checkout") {
+		if three.Impact != want.impact || !strings.HasPrefix(three.Evidence, "Error rate of checkout") {
 			t.Errorf("the lines of %s are %q", commit, three)
 		}
 	}

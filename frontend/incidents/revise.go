@@ -41,6 +41,9 @@ func (s *state) grow(r *record, current map[*record]*findings.Finding, o *observ
 	if r.Since == r.Finding.Since { // or else it is that of an earlier spell
 		r.Since = next.Since
 	}
+	if r.Notified == 0 {
+		r.AlertSince = r.Since
+	}
 	r.replace(next, o)
 	r.FoundSince = f.Since
 	s.dropEarlierHarm(r, current, known)

@@ -18,7 +18,7 @@ type TeamAnswer struct {
 	Sidecars map[string]map[string]string
 	// Hidden counts the other findings. Those that a detection has cut are not among them.
 	Hidden int
-	// Elsewhere has the ongoing ones among those, the most harmful first.
+	// Elsewhere has the ongoing ones among those, the most urgent first.
 	Elsewhere []*findings.Finding
 	// crowded is set if a detection may have cut findings.
 	crowded bool
@@ -41,7 +41,7 @@ func (k *Keeper) FindingsOf(ctx context.Context, source frontend.Counter, id ten
 	}
 	out.add(&own.Answer)
 	maps.Copy(out.Sidecars, own.Sidecars)
-	slices.SortStableFunc(out.Findings, findings.ByHarm)
+	slices.SortStableFunc(out.Findings, findings.ByUrgency)
 	out.Cut()
 	return out, nil
 }
@@ -53,7 +53,7 @@ func (a *TeamAnswer) hide(f *findings.Finding) {
 		return
 	}
 	a.Elsewhere = append(a.Elsewhere, f)
-	slices.SortStableFunc(a.Elsewhere, findings.ByHarm)
+	slices.SortStableFunc(a.Elsewhere, findings.ByUrgency)
 	a.Elsewhere = a.Elsewhere[:min(len(a.Elsewhere), findings.MaxFindings)]
 }
 

@@ -50,7 +50,7 @@ func TestTimeoutTakesNothingFromAnIncident(t *testing.T) {
 				l.finds(unread)
 				time.Sleep(3 * time.Minute)
 				f := l.list(t.Context(), Query{}).Incidents[0].Finding
-				const cause = "It arises in pay itself. All failed calls are on version 2.0. The error is “no key”."
+				const cause = "The errors originate in pay. All failed calls are on version 2.0. The error is “no key”."
 				if f.Lines.Cause != cause || f.Example == nil || f.CauseUnread {
 					t.Errorf("the cause is %q, and the example %v", f.Lines.Cause, f.Example)
 				}
@@ -108,7 +108,7 @@ func TestIncidentThatEndsUnreadSaysSoAndIsExaminedAgain(t *testing.T) {
 		l.finds(unread)
 		l.after(retryEvery+5*time.Minute, "resolved pay")
 		cause := func() string { return l.list(t.Context(), Query{}).Incidents[0].Finding.Lines.Cause }
-		if got := cause(); !strings.Contains(got, "its traces have not been read") {
+		if got := cause(); !strings.Contains(got, "the traces have not been read") {
 			t.Errorf("the cause is %q", got)
 		}
 		l.finds(read)

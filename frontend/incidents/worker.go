@@ -188,8 +188,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 	if err := take(ctx, turns); err != nil {
 		return err
 	}
-	release := sync.OnceFunc(func() { <-turns })
-	defer release()
+	defer func() { <-turns }()
 	w.idle = w.idleTime(ctx)
 	s, err := w.load(ctx)
 	if err != nil {
@@ -239,11 +238,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 	w.expiry = s.nextExpiry(l.Retention)
 	w.recomputing = wanted && slices.ContainsFunc(s.Incidents, func(r *record) bool { return r.Recompute })
 	w.publish(s)
-	if !wanted || findErr != nil {
-		return findErr
-	}
-	release()
-	return w.countEnded(ctx, s)
+	return findErr
 }
 
 // follow brings the incidents of a state up to date, and returns the limits that it has reached.

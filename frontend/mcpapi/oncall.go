@@ -9,7 +9,7 @@ import (
 // whose parameters have the same names as the arguments.
 var onCall = []tool{{
 	name:        "get-findings",
-	description: "Says what is wrong: services that fail, are slower, are silent, lag behind a queue or get unusual traffic; since when, with an example trace. lines has its impact, cause and evidence in short. The incident with the highest impact comes first. Only major and critical ones page; whyMinor says why another did not. With unexplained, no cause was found, and service is where the requests enter. Nothing is wrong if the list is empty. To be asked first.",
+	description: "Says what is wrong: services that fail, are slower, are silent, lag behind a queue or get unusual traffic; since when, with an example trace. title says what users lose now, lines.cause what is to blame, and lines also has the impact and the evidence. The most urgent incident that is not muted comes first. Only major and critical ones page; whyMinor says why another did not. With unexplained, no cause was found, and service is where the requests enter. Nothing is wrong if the list is empty. To be asked first.",
 	arguments:   []argument{{name: "service", description: "Only incidents of this service."}, startArgument, endArgument, environmentArgument},
 	request:     own("findings", nil),
 	shorten:     shortening{advice: "give service or a shorter time", details: []string{"series", "details"}},
@@ -21,7 +21,7 @@ var onCall = []tool{{
 	shorten:     shortening{advice: "give contains"},
 }, {
 	name:        "get-past-findings",
-	description: "Lists the incidents that Clew has kept, the latest first: what was wrong, from when until when, and whether an alert was sent; whyMinor says why a minor one did not page. Use it for earlier days, or with the incident label of an alert. They cover all environments. Times are Unix milliseconds.",
+	description: "Lists the incidents that Clew has kept, the latest first: what users lost (title), what was to blame (lines.cause), from when until when, and whether an alert was sent; whyMinor says why a minor one did not page. Use it for earlier days, or with the incident label of an alert. They cover all environments. Times are Unix milliseconds.",
 	arguments: []argument{
 		{name: "id", description: "Only this incident."}, {name: "service", description: "Only those of this service."},
 		{name: "start", description: "The start of the time range, in RFC 3339; all that are kept without it."}, endArgument,

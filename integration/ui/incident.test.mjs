@@ -192,8 +192,6 @@ test('a card leads to the deployment, the alerts and the difference from before'
 });
 
 test('the address alone gives the numbers and the exception, also as Markdown', async () => {
-  const { lost } = (await api(`incidents?id=${outage.incidentId}&count=true`)).incidents[0].finding.counted;
-  assert.ok(lost > outage.harm.lost / 2 && lost <= outage.calls, `${lost} requests`);
   await page.goto(`${app}/incident/${outage.incidentId}`);
   await page.getByRole('heading', { level: 1, name: outage.title }).waitFor();
   await panel('Summary').getByText('Details').click();
@@ -202,7 +200,7 @@ test('the address alone gives the numbers and the exception, also as Markdown', 
   const numbers = (await panel('Numbers').innerText()).replaceAll('\u2009', '');
   assert.match(numbers, new RegExp(`Errors during it\\s+${Math.round(outage.now * 100)} %\\s+Calls\\s+${outage.calls}\\s+Failed requests\\s`));
   const impact = (await linesIn(panel('Summary')))[0].match(/^About ([\d\s,]+) requests/)[1].replace(/\D/g, '');
-  assert.match(numbers, new RegExp(`Failed requests\\s+(about ${impact}\\s+Failed requests found in traces\\s+)?${lost}\\s`));
+  assert.match(numbers, new RegExp(`Failed requests\\s+about ${impact}\\s`));
   await panel('Call paths that differ').waitFor();
   await button('Copy as Markdown').click();
   await page.getByText('Copied the incident').waitFor();
@@ -217,24 +215,13 @@ test('the address alone gives the numbers and the exception, also as Markdown', 
 test('the most affected customers lead to their failed traces', async () => {
   const { customers, count } = await api(`customers?incident=${outage.incidentId}`);
   assert.equal(customers.length, 10);
-  await panel('Summary').getByText(/requests of .*(customers|users) failed/).waitFor();
+  await panel('Summary').getByText(/requests failed for .*(customers|users)/).waitFor();
   await panel('Most affected').getByText(count).waitFor();
   await inspect('customers');
   await panel('Most affected').getByRole('listitem').filter({ hasText: customers[9].name }).last().getByRole('link').click();
   await until('the traces are listed', async () => await page.locator('a.trace-row').count() === customers[9].traces);
   assert.equal((await api('customers?incident=none')).status, 404);
   await page.goBack();
-});
-
-test('a costly count waits for a click', async () => {
-  await page.route('**/api/clew/incidents?*', async (route) => {
-    const answer = await (await route.fetch()).json();
-    answer.incidents[0].costlyCount = true;
-    await route.fulfill({ json: answer });
-  }, { times: 1 });
-  await page.reload({ waitUntil: 'networkidle' });
-  await button('Count requests').click();
-  await countedFailures().waitFor();
 });
 
 test('the page quotes a statement', async () => {

@@ -37,8 +37,8 @@ test('the page of a minor incident says why it did not page, also as Markdown', 
 });
 
 const bare = {
-  'refusals without a code': { title: '40 % of the requests to edge are refused; no cause found', kind: 'status', measure: 'status', service: 'edge', unexplained: true },
-  'failures without a baseline': { title: '40 % of the requests to edge fail; no cause found', kind: 'errors', measure: 'errors', service: 'edge', unexplained: true },
+  'refusals without a code': { title: '40 % of the requests to edge are refused', kind: 'status', measure: 'status', service: 'edge', unexplained: true },
+  'failures without a baseline': { title: '40 % of the requests to edge fail', kind: 'errors', measure: 'errors', service: 'edge', unexplained: true },
   'a silence without a service': { title: 'All services are silent', kind: 'silent', measure: 'rate', service: '', incident: 'e3b0c44298fc1c14', before: 3, now: 0 },
 };
 
@@ -52,7 +52,7 @@ for (const [name, fields] of Object.entries(bare)) {
     t.after(() => page.unrouteAll());
     for (const path of [`services?${range}`, `map?${range}`, `incident/${incidentId}`]) {
       await page.goto(`${clew.ui}/${path}`);
-      await page.locator('main').getByText(/no cause found|All services are silent/).first().waitFor();
+      await page.locator('main').getByText(/of the requests to edge|All services are silent/).first().waitFor();
       await page.locator('[aria-label=Services] tbody tr, .map-box, .incident-facts').first().waitFor();
       if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/paging-${fields.kind}-${path.slice(0, 3)}.png` });
       assert.doesNotMatch(await page.locator('main').innerText(), /undefined|NaN|(Errors|Refusals)(: 0\s%| before)/, path);

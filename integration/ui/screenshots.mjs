@@ -37,7 +37,7 @@ try {
     };
     const target = (link) => link.first().evaluate((a) => a.href);
     await visit('/services', '.finding:not(:has(.review-tag)) canvas', 'services');
-    const slowdown = page.locator('.finding', { hasText: 'times slower' });
+    const slowdown = page.locator('.finding', { hasText: /slow|latency/ });
     const dependency = await target(slowdown.locator('a.button'));
     const release = await target(page.locator('.finding', { hasText: 'fails the check' }).locator('h2 a'));
     await visit(await target(slowdown.locator('h2 a')), '.next-steps a');

@@ -229,8 +229,8 @@ func (s *Summary) Who() string {
 	return number + " " + noun
 }
 
-// Where returns words such as "all POST /cart", "all GET /a in a sample" or "mostly GET /a, GET /b or GET /c". It returns
-// "" if s is nil.
+// Where returns words such as "all on POST /cart" or "mostly on GET /a, GET /b and GET /c". A sample cannot show that
+// there are no others. It returns "" if s is nil.
 func (s *Summary) Where() string {
 	if s == nil || len(s.Endpoints) == 0 {
 		return ""
@@ -245,15 +245,13 @@ func (s *Summary) Where() string {
 	}
 	list := names[len(names)-1]
 	if len(names) > 1 {
-		list = fmt.Sprintf("%s or %s", strings.Join(names[:len(names)-1], ", "), list)
+		list = fmt.Sprintf("%s and %s", strings.Join(names[:len(names)-1], ", "), list)
 	}
 	switch {
 	case s.AllEndpoints && len(s.Endpoints) <= namedEndpoints:
-		return "all " + list
-	case len(s.Endpoints) <= namedEndpoints:
-		return "all " + list + " in a sample"
+		return "all on " + list
 	case share > 0.5:
-		return "mostly " + list
+		return "mostly on " + list
 	}
-	return "among them " + names[0]
+	return "on " + names[0] + " and other endpoints"
 }

@@ -193,27 +193,30 @@ func (c *Condition) IsFiring() bool { return c.IsOpen() && !c.Recovering }
 // Onset returns the first minute of the latest harm without a pause.
 func (c *Condition) Onset() rollups.Minute { return max(c.Since, c.Returned) }
 
-// During adds up the figures of the minutes [from, to). Its Seconds are the p95 of its Durations, or else the last
-// that are known.
+// During adds up the figures of the minutes [from, to).
 func (c *Condition) During(from, to rollups.Minute) (sum Figure) {
 	for i, f := range c.Figures {
-		if m := c.First + rollups.Minute(i); m < from || m >= to {
-			continue
+		if m := c.First + rollups.Minute(i); m >= from && m < to {
+			sum.Add(f)
 		}
-		sum.Requests += f.Requests
-		sum.Harmed += f.Harmed
-		sum.Hung += f.Hung
-		sum.Added += f.Added
-		sum.Seconds = cmp.Or(f.Seconds, sum.Seconds)
-		if f.Durations != nil {
-			sum.Durations = cmp.Or(sum.Durations, &rollups.Histogram{})
-			sum.Durations.Add(f.Durations)
-		}
-	}
-	if sum.Durations != nil {
-		sum.Seconds = sum.Durations.Quantile(0.95)
 	}
 	return sum
+}
+
+// Add adds a figure to a sum. The Seconds of a sum are the p95 of its Durations, or else the last that are known.
+func (f *Figure) Add(o Figure) {
+	f.Requests += o.Requests
+	f.Harmed += o.Harmed
+	f.Hung += o.Hung
+	f.Added += o.Added
+	if f.Durations == nil {
+		f.Seconds = cmp.Or(o.Seconds, f.Seconds)
+	}
+	if o.Durations != nil {
+		f.Durations = cmp.Or(f.Durations, &rollups.Histogram{})
+		f.Durations.Add(o.Durations)
+		f.Seconds = f.Durations.Quantile(0.95)
+	}
 }
 
 // Settings are what an operator can change. A zero field has its default.

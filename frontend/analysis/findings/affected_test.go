@@ -54,7 +54,7 @@ func TestCustomersOfFailedRequests(t *testing.T) {
 	})
 	f := w.find(true)[0]
 	s := f.Affected
-	if s.Who() != fmt.Sprint(len(lost), " customers") || s.Where() != "all POST /cart in a sample" {
+	if s.Who() != fmt.Sprint(len(lost), " customers") || s.Where() != "mostly on POST /cart" {
 		t.Fatalf("%q, %q, but %d customers have lost a request: %s", s.Who(), s.Where(), len(lost), asJSON(s))
 	}
 	if strings.Contains(asJSON(f)+asJSON(f.Facts), "firm-") {
@@ -99,7 +99,7 @@ func TestAffectedByEachKindOfFault(t *testing.T) {
 			return named("GET /stock", server("web", 5, c.callee(m+13))).passing().with("user.id", i)
 		})
 		s := w.find(true)[0].Affected
-		if s == nil || s.Harm+" "+s.Who() != c.want || !strings.HasPrefix(s.Where(), "all GET /stock") {
+		if s == nil || s.Harm+" "+s.Who() != c.want || !strings.HasSuffix(s.Where(), " on GET /stock") {
 			t.Errorf("%s: %s", name, asJSON(s))
 		}
 	}
@@ -127,7 +127,7 @@ func TestEndpointBehindASlowProxy(t *testing.T) {
 	w := worldOfCustomers(t).run(30, 30, func(m, i int) *step {
 		return named("ingress", envoy("edge", pick[float64](m > -8, 900, 1), named("GET /stock", server("stock", 5))))
 	})
-	if s := w.find(true)[0].Affected; !strings.HasPrefix(s.Where(), "all GET /stock") {
+	if s := w.find(true)[0].Affected; !strings.HasSuffix(s.Where(), " on GET /stock") {
 		t.Error(asJSON(s))
 	}
 }
@@ -220,7 +220,7 @@ func TestCountOfCustomersIsCheapAndSaysWhatItLacks(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := a.Findings[0].Affected
-		if got := fmt.Sprint(s.Who(), " ", source.read); got != c.want || s.Where() != "all serve web" {
+		if got := fmt.Sprint(s.Who(), " ", source.read); got != c.want || s.Where() != "all on serve web" {
 			t.Errorf("%s: %q, %q, want %q", name, got, s.Where(), c.want)
 		}
 	}
@@ -240,7 +240,7 @@ func TestCalleeOfALateCallerIsNoEndpoint(t *testing.T) {
 			balancer.unsent = true
 			return pick(hasSilentBalancer, balancer, entry)
 		})
-		if s := w.find(true)[0].Affected; s.Where() != "all GET /basket in a sample" || s.Who() != "at least 30 users" {
+		if s := w.find(true)[0].Affected; s.Where() != "mostly on GET /basket" || s.Who() != "at least 30 users" {
 			t.Errorf("with a balancer %v: %s", hasSilentBalancer, asJSON(s))
 		}
 	}
@@ -256,7 +256,7 @@ func TestCalleeThatUsersCallTooIsAnEndpoint(t *testing.T) {
 		balancer.unsent = true
 		return balancer
 	})
-	if s := w.find(true)[0].Affected; !strings.HasPrefix(s.Where(), "all GET /basket or POST /items") {
+	if s := w.find(true)[0].Affected; !strings.HasSuffix(s.Where(), " on GET /basket and POST /items") {
 		t.Error(asJSON(s))
 	}
 }
@@ -267,7 +267,7 @@ func TestSharesOfEndpointsSayIfTheyAreExact(t *testing.T) {
 			return routed(pick(i%3 == 0, "/a", "/b"), server("web", 5, query(3).failing(m >= -4 && i < failures, "read only")).passing())
 		})
 		s := w.find(true)[0].Affected
-		if s.ExactShares != isExact || isExact && s.Endpoints[0].Share != 0.667 || strings.HasSuffix(s.Where(), " in a sample") == isExact {
+		if s.ExactShares != isExact || isExact && s.Endpoints[0].Share != 0.667 || strings.HasPrefix(s.Where(), "mostly ") == isExact {
 			t.Errorf("%d failures a minute: %s", failures, asJSON(s))
 		}
 	}
@@ -277,7 +277,7 @@ func TestReturnKeepsTheEndpointsOfTheEarlierSpell(t *testing.T) {
 	of := func(operation string) *affected.Summary {
 		return affected.Of([]affected.Request{{Service: "web", Operation: operation, Weight: 1}}, true, nil)
 	}
-	if both := of("GET /a").Including(of("GET /b")); both.Where() != "all GET /a or GET /b in a sample" || both.ExactShares {
+	if both := of("GET /a").Including(of("GET /b")); both.Where() != "mostly on GET /a and GET /b" || both.ExactShares {
 		t.Error(asJSON(both))
 	}
 }

@@ -81,7 +81,7 @@ func TestLockThatDrainsThePool(t *testing.T) {
 		found := newWorld(t).run(20, 30, func(m, i int) *step {
 			return server("stock", 5, checkout(pick(m >= -4, wait, 0.1)), query(pick(m >= -4 && i%5 == 0, 1500.0, 3)), query(3), query(3), query(3))
 		}).expect(true, "slow stock pg dependency -4..")[0]
-		if !strings.HasPrefix(causeTitle(found), "pg is ") || strings.HasSuffix(found.Title, ", so stock waits for its pool of connections") != namesPool {
+		if !strings.HasPrefix(causeTitle(found), "pg is ") || strings.Contains(found.Summary, "As a result, stock waits for its pool of connections") != namesPool {
 			t.Errorf("with a wait of %v ms, the title is %q", wait, found.Title)
 		}
 	}
@@ -115,7 +115,7 @@ func TestPoolOfAnHTTPClient(t *testing.T) {
 	}{
 		"to an external service":   {"cards.test", 600, 1, 30, "slow api cards.test own -4..", "api waits longer for its pool of connections to cards.test"},
 		"to a service":             {"stock", 600, 1, 20, "slow api stock own -4..", "api waits longer for its pool of connections to stock"},
-		"slow answers drain it":    {"cards.test", 900, 1, 400, "slow api cards.test dependency -4..", "slower, so api waits for its pool of connections"},
+		"slow answers drain it":    {"cards.test", 900, 1, 400, "slow api cards.test dependency -4..", "As a result, api waits for its pool of connections"},
 		"new connections are slow": {"cards.test", 0.1, 600, 20, "slow api cards.test dependency -4..", "times slower"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -129,8 +129,8 @@ func TestPoolOfAnHTTPClient(t *testing.T) {
 				}
 				return server("web", 5, client(1, server("api", 5, call)))
 			}).expect(true, c.want)[0]
-			if !strings.HasSuffix(found.Title, c.title) {
-				t.Errorf("the title is %q", found.Title)
+			if !strings.Contains(found.Summary, c.title) {
+				t.Error(found.Summary)
 			}
 		})
 	}

@@ -23,7 +23,7 @@ const maxOperations = 20
 func (g *ranked) finding() *Finding {
 	lead := g.lead()
 	f := &Finding{Kind: lead.reported(), Severity: g.severity, Service: lead.service.Name, ServiceNamespace: lead.service.Qualifier(), Dependency: lead.blamed().Name,
-		Since: g.line.time(g.since()).UnixMilli(), Origin: g.origin(), StatusCode: lead.statusCode(), Harm: g.reportedHarm(), Causes: []Cause{}, Suffering: []string{}, group: g}
+		Since: g.line.time(g.since()).UnixMilli(), Origin: g.origin(), StatusCode: lead.statusCode(), Harm: g.impact(), Causes: []Cause{}, Suffering: []string{}, group: g}
 	if !g.ongoing {
 		f.Until = g.line.time(g.to).UnixMilli()
 	}

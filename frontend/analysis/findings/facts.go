@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
 	"github.com/clewtrace/clew/frontend/analysis/findings/parts"
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
 	"github.com/clewtrace/clew/frontend/analysis/findings/words"
@@ -25,15 +26,28 @@ type Clause []Fact
 
 func clause(kind string, values ...string) Clause { return Clause{fact(kind, values...)} }
 
+// first returns a clause without the further ones that release 0.6.0 has stored behind it.
+func (c Clause) first() Clause {
+	for i, f := range c {
+		switch f.Kind {
+		case "and", "noCause", "aboveAll", "becauseOf", "drainsPool", "otherCallers":
+			return c[:i]
+		case "down", "versionFails":
+			return c[:i+1]
+		}
+	}
+	return c
+}
+
 // Facts are what the sentences of a finding need beyond its other fields. They have no tense and no times, so they stay
 // true when the finding ends or gets another start. They quote spans. Copies of a finding share them, so nobody may
 // modify them.
 type Facts struct {
+	// Title is what users lose. Fault is what is wrong with the blamed service or dependency, unless Title says that.
 	Title Clause `json:"title"`
-	// Opening replaces Title at the start of the summary, if it is set.
-	Opening Clause `json:"opening,omitempty"`
-	// Figures completes the first sentence of the summary. Each fact of Evidence is a further sentence.
-	Figures  Fact   `json:"figures"`
+	Fault Clause `json:"opening,omitempty"`
+	// Figures compares a blamed node or zone with the others. Each fact of Evidence is a sentence.
+	Figures  Fact   `json:"figures,omitzero"`
 	Evidence []Fact `json:"evidence,omitempty"`
 	// Cause has a sentence for each thing that is known of the origin.
 	Cause []Fact `json:"cause,omitempty"`
@@ -59,10 +73,8 @@ func factsOf(f *Finding) *Facts {
 		return siteFacts(f)
 	}
 	facts := &Facts{
-		Title:    g.withLoss(title(f)),
+		Title:    fault(f),
 		Measured: g.measuredWords(f),
-		Opening:  opening(f),
-		Figures:  figures(f),
 		Evidence: evidenceFacts(f),
 		Cause:    causeFacts(f),
 		Effects:  g.effects(),
@@ -72,11 +84,14 @@ func factsOf(f *Finding) *Facts {
 	if g.isMachineStall {
 		return g.machineStallFacts(facts)
 	}
+	if loss := g.loss(); loss != nil {
+		facts.Title, facts.Fault = loss, facts.Title
+	}
 	return facts
 }
 
-// title names the route that people know. If the figures are those of a span within it, it says so.
-func title(f *Finding) Clause {
+// fault names the route that people know. If the figures are those of a span within it, it says so.
+func fault(f *Finding) Clause {
 	g := f.group
 	n := g.naming()
 	if version := g.lead().ownVersion; version != "" { // the share of its calls to a dependency says nothing about users
@@ -87,7 +102,7 @@ func title(f *Finding) Clause {
 	}
 	route := g.route()
 	if route == nil {
-		return append(headline(f, n), g.otherCallers(n)...)
+		return headline(f, n)
 	}
 	lead := g.lead()
 	requests := g.fleet.sumOf(route.points, lead.inBaseline).Calls
@@ -97,15 +112,6 @@ func title(f *Finding) Clause {
 	}
 	n.who = fmt.Sprintf("%s (%s)", words.DependencyLabel(lead.node()), route.operation)
 	return append(headline(f, n), fact("inOperation", words.OperationWords(lead.operation)))
-}
-
-// otherCallers names the services that have the same trouble with a dependency as the caller of a naming.
-func (g *group) otherCallers(n naming) Clause {
-	others := slices.DeleteFunc(g.callers(), func(name string) bool { return name == n.caller })
-	if n.caller == "" || len(others) == 0 {
-		return nil
-	}
-	return clause("otherCallers", words.ListOf(others))
 }
 
 // measuredWords returns Facts.Measured.
@@ -129,20 +135,7 @@ func (g *group) measuredWords(f *Finding) string {
 	return ""
 }
 
-// opening is the headline with the name of exactly those calls that the figures cover.
-func opening(f *Finding) Clause {
-	lead := f.group.lead()
-	n := f.group.naming()
-	switch {
-	case f.Dependency != "" && n.caller == "":
-		n.who = fmt.Sprintf("%s (%s of %s)", words.DependencyLabel(lead.blamed()), words.RoleOf(lead.blamed()), lead.service)
-	case f.Operation != "" && !lead.blamesCaller() && (lead.role != whole || f.Kind != Silent):
-		n.who = fmt.Sprintf("%s (%s)", words.DependencyLabel(lead.node()), words.OperationWords(f.Operation))
-	}
-	return headline(f, n)
-}
-
-// headline describes a finding in one clause.
+// headline describes a finding in one clause, by its latest figures.
 func headline(f *Finding, n naming) Clause {
 	g := f.group
 	lead := g.lead()
@@ -151,9 +144,6 @@ func headline(f *Finding, n naming) Clause {
 	if lead.part != (parts.Part{}) {
 		where = clause("asIs", lead.part.Words())
 	}
-	if g.drainsPool() {
-		where = append(where, fact("drainsPool", lead.service.String()))
-	}
 	switch {
 	case g.ending == endsAsPlanned:
 		return clause("environmentEnded", g.environment)
@@ -161,24 +151,22 @@ func headline(f *Finding, n naming) Clause {
 		return clause("noEnvironmentSilent")
 	case g.ending == endsAlone:
 		return clause("allSilent", g.environment)
-	case lead.ownVersion != "":
-		return Clause{fact("versionFails", who, lead.ownVersion), failuresOfAllVersions(lead, f.Now)}
 	case lead.ownPool && f.Kind == Errors:
-		return clause("poolFails", words.Percent(f.Now), who, f.Peer)
+		return clause("poolFails", words.Percent(f.latest), who, f.Peer)
 	case lead.ownPool:
 		return clause("poolSlow", who, f.Peer)
 	case f.Kind == Errors && lead.connects():
-		return clause("connectionsFail", words.Percent(f.Now), n.caller, who)
+		return clause("connectionsFail", words.Percent(f.latest), n.caller, who)
 	case lead.connects():
 		return clause("connectionsSlow", n.caller, who)
 	case lead.isFailingJob() && f.Dependency == "":
 		return clause("runsFail", who)
 	case f.Kind == Errors && g.isDead() && f.Dependency != "":
-		return append(clause("down", who), n.share(f.Now, "it", fact("fail"))...)
+		return clause("down", who)
 	case f.Kind == Errors:
-		return append(n.share(f.Now, who, fact("fail")), where...)
+		return append(n.share(f.latest, who, fact("fail")), where...)
 	case f.Kind == Status:
-		return n.share(f.Now, who, lead.statusFact())
+		return n.share(f.latest, who, lead.statusFact())
 	case lead.everything:
 		return clause("allSilent")
 	case f.Kind == Silent && lead.period > 1:
@@ -189,19 +177,19 @@ func headline(f *Finding, n naming) Clause {
 		return clause("noCalls", who)
 	case f.Kind == Silent:
 		return clause("silent", who)
-	case f.Kind == Traffic && f.Now < f.Before:
-		return clause("fewerCalls", who, words.Percent(1-f.Now/f.Before))
+	case f.Kind == Traffic && f.latest < f.Before:
+		return clause("fewerCalls", who, words.Percent(1-f.latest/f.Before))
 	case f.Kind == Traffic:
-		return clause("moreCalls", who, words.Times(f.Now/f.Before))
+		return clause("moreCalls", who, words.Times(f.latest/f.Before))
 	case f.Kind == Lag:
-		return clause("peakLag", who, words.RoughDuration(f.Now), f.Peer)
+		return clause("peakLag", who, words.RoughDuration(f.latest), f.Peer)
 	case f.Kind == Calls:
-		return clause("callsMore", who, cmp.Or(f.Peer, lead.operation), words.Times(f.Now/f.Before))
-	case f.Wait != nil:
+		return clause("callsMore", who, cmp.Or(f.Peer, lead.operation), words.Times(f.latest/f.Before))
+	case f.Wait != nil && max(f.latest/f.Now, f.Now/f.latest) < changes.MinFactor: // or else its mean is not the present
 		return clause("waits", n.caller, who, words.RoughDuration(f.Wait.Now-f.Wait.Before))
 	case f.Origin == Wait:
 		return clause("waits", n.caller, who)
-	case f.Before == 0 || f.Now < (1+minRelevantShare)*f.Before:
+	case f.Before == 0 || f.latest < (1+minRelevantShare)*f.Before || f.onlyTail && f.latest < changes.MinFactor*f.Before:
 		return append(clause("slowerAtTimes", who, n.caller), where...)
 	}
 	var percentile string
@@ -209,9 +197,9 @@ func headline(f *Finding, n naming) Clause {
 		percentile = f.Measure
 	}
 	if f.Kind == Creep {
-		return append(clause("creeps", who, words.Times(f.Now/f.Before), percentile, n.caller), where...)
+		return append(clause("creeps", who, words.Times(f.latest/f.Before), percentile, n.caller), where...)
 	}
-	return append(clause("slower", who, words.Times(f.Now/f.Before), percentile, n.caller), where...)
+	return append(clause("slower", who, words.Times(f.latest/f.Before), percentile, n.caller), where...)
 }
 
 // failuresOfAllVersions returns the failed share of a service's calls to a dependency.
@@ -233,50 +221,15 @@ func (e *linked) statusFact() Fact {
 	return fact("refused")
 }
 
-// figures completes the first sentence of a summary.
-func figures(f *Finding) Fact {
-	lead := f.group.lead()
-	count := figure.Count(f.Calls)
-	calls := "calls"
-	if lead.callStage != derived.NoStage {
-		calls = lead.operation + " spans"
-	}
-	before := "before it was"
-	if lead.supersedes { // its baseline is older than the milder episode
-		before = "it was milder just before, and is normally"
-	}
-	if lead.isFailingJob() && f.Dependency == "" {
-		return fact("ofRuns", figure.Sprintf("%.0f", f.Now*float64(f.Calls)), count, before, words.Percent(f.Before))
-	}
-	switch f.Kind {
-	case Errors, Status:
-		return fact("ofCalls", count, calls, before, words.Percent(f.Before))
-	case Silent:
-		if lead.period > 1 {
-			return fact("noFigures")
-		}
-		return fact("rateBefore", words.RateText(f.Before))
-	case Traffic:
-		return fact("rates", words.RateText(f.Now), words.RateText(f.Before))
-	case Lag:
-		return fact("shortestWait")
-	case Calls:
-		return fact("perRequest", words.Rounded(f.Now, 2), words.Rounded(f.Before, 2))
-	}
-	if f.Origin == Wait && lead.role != answered {
-		calls = fmt.Sprintf("%s spans of %s", lead.operation, lead.service)
-	} else if f.Origin == Wait {
-		calls += " from " + lead.service.String()
-	}
-	return fact("durations", f.Measure, count, calls, figure.Duration(f.Now*1e9), before, figure.Duration(f.Before*1e9))
-}
-
 // evidenceFacts says which spans the figures of a finding come from.
 func evidenceFacts(f *Finding) (facts []Fact) {
 	if f.EstimatedFrom > 0 {
 		facts = append(facts, fact("sampled", figure.Count(f.EstimatedFrom)))
 	}
 	lead := f.group.lead()
+	if lead.supersedes {
+		facts = append(facts, fact("milder"))
+	}
 	switch own := len(f.group.own()); {
 	case own == 1 || lead.operation == "" || f.Kind == Calls:
 	case own == maxOperations:
@@ -329,6 +282,9 @@ func causeFacts(f *Finding) (facts []Fact) {
 		add("stillSends")
 	case lead.period > 1:
 		add("period", words.RoughDuration(float64(lead.period)*g.line.seconds()))
+	}
+	if g.drainsPool() {
+		add("poolDrained", service)
 	}
 	if seconds, ok := lead.droppedAfter(); ok && lead.thrown == "" {
 		add("dropped", service, words.RoughDuration(seconds))

@@ -51,7 +51,8 @@ func TestEachFactHasAWordingForItsValues(t *testing.T) {
 			}
 			return ""
 		})
-		if values, isUsed := kinds[kind]; !isUsed || values != len(gaps) {
+		isOnlyStored := kind == "versionFails" || kind == "placeDown"
+		if values, isUsed := kinds[kind]; !isOnlyStored && (!isUsed || values != len(gaps)) {
 			t.Errorf("%s has %d gaps, and gets %d values; used: %v", kind, len(gaps), values, isUsed)
 		}
 		delete(kinds, kind)

@@ -54,7 +54,7 @@ func TestSuccessAboveAFailedRequest(t *testing.T) {
 				if f.Harm != nil {
 					lost += f.Harm.Lost
 				}
-				if f.Severity != Minor && f.Affected.Where() != pick(c.pages == outage, "all query Cart", "all GET /books") {
+				if f.Severity != Minor && f.Affected.Where() != pick(c.pages == outage, "all on query Cart", "all on GET /books") {
 					t.Errorf("the requests are %q", f.Affected.Where())
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/affected"
 	"github.com/clewtrace/clew/frontend/analysis/conditions"
 	"github.com/clewtrace/clew/frontend/analysis/differences"
+	"github.com/clewtrace/clew/internal/cmpbool"
 )
 
 // Kind is the type of a change.
@@ -91,8 +92,10 @@ type Finding struct {
 	Place *Place `json:"place,omitempty"`
 	// Since and Until are its start and end, to the minute. An ongoing incident has no Until. An incident in one version
 	// ends when that version is rolled back.
-	Since   int64  `json:"since"`
-	Until   int64  `json:"until,omitempty"`
+	Since int64 `json:"since"`
+	Until int64 `json:"until,omitempty"`
+	// Title says in one clause what users lose in the latest minutes, or lost in all once the incident has ended. Show
+	// Lines.Cause with it.
 	Title   string `json:"title"`
 	Summary string `json:"summary"`
 	// Lines are only set in answers.
@@ -116,7 +119,7 @@ type Finding struct {
 	Harm       *Harm  `json:"harm,omitempty"`
 	// Affected has the endpoints and the number of customers that are behind Harm, as far as traces show them.
 	Affected *affected.Summary `json:"affected,omitempty"`
-	// Counted is only set for one incident, on request. If its fault has returned, it covers only the latest return.
+	// Counted is only set for one incident, on request, and is no measure of its impact. If its fault has returned, it covers only the latest return.
 	Counted *Counts `json:"counted,omitempty"`
 	// Details are the sentences of Summary about the origin, the impact, and the other effects of the incident.
 	Details []string `json:"details,omitempty"`
@@ -124,7 +127,7 @@ type Finding struct {
 	ShortDetails []string `json:"shortDetails,omitempty"`
 	// Measure says what Before, Now and Series measure: the p50, p95 or p99 duration, the share of "errors" or of a
 	// "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller.
-	// For a gradual slowdown, Now and Calls cover the last fifth of the period.
+	// Now and Calls cover the whole incident, or the last fifth of a gradual slowdown.
 	Measure string  `json:"measure"`
 	Before  float64 `json:"before"`
 	Now     float64 `json:"now"`
@@ -189,6 +192,8 @@ type Finding struct {
 	statementShare float64
 	// statementsAlike is set if there is no Statement because all are affected.
 	statementsAlike bool
+	// latest is Now for the latest minutes of an ongoing finding.
+	latest float64
 	// onlyTail is set if the median has changed far less than the percentile in Measure.
 	onlyTail bool
 	named    []string // of a copy, the result of Services
@@ -229,6 +234,18 @@ func (s Standing) Raised() Standing {
 // ByHarm orders findings, the most harmful first.
 func ByHarm(a, b *Finding) int {
 	return a.standing().compare(b.standing())
+}
+
+// ByUrgency orders findings for a reader. Those that page come first, the critical ones before the others, and muted
+// ones come last.
+func ByUrgency(a, b *Finding) int {
+	paging := func(f *Finding) Severity {
+		if f.Until != 0 {
+			return Minor
+		}
+		return f.Severity
+	}
+	return cmp.Or(cmpbool.FalseFirst(len(a.Mutes) > 0, len(b.Mutes) > 0), paging(b).compare(paging(a)), ByHarm(a, b))
 }
 
 // Copy returns a shallow copy that does not keep the rollups and traces of the finding in memory.
@@ -289,7 +306,7 @@ func (f *Finding) SoFar(at, measured time.Time) *Finding {
 	}
 	steps := (at.UnixMilli()-f.Series.Start-1)/max(f.Series.Step, 1) + 1
 	c.Series.Values = f.Series.Values[:max(min(steps, int64(len(f.Series.Values))), 0)]
-	facts := Facts{Title: clause("asIs", f.Title), Figures: fact("noFigures")}
+	facts := Facts{Title: clause("asIs", f.Title)}
 	if f.Facts.HasWords() {
 		facts = *f.Facts
 	}
@@ -408,6 +425,7 @@ func (h *Harm) Minus(o, least *Harm) *Harm {
 	least = cmp.Or(least, &Harm{})
 	rest := *h
 	rest.Lost = max(h.Lost-o.Lost, min(least.Lost, h.Lost))
+	rest.Refused = min(h.Refused, rest.Lost)
 	rest.Delayed = max(h.Delayed-o.Delayed, min(least.Delayed, h.Delayed))
 	rest.Waited = max(h.Waited-o.Waited, min(least.Waited, h.Waited))
 	rest.Background = h.Background.Minus(o.Background, least.Background)

@@ -10,15 +10,19 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/significance"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// Harm is what an incident has cost in its time at the entry points, which are the root spans of traces. The numbers are
-// estimates, and count only what exceeds the baseline.
+// This file estimates the harm of a group from its episodes and their traces. That ranks the groups, and tells which
+// of them explains a condition. impact.go has what a finding reports.
+
+// Harm is what an incident has cost in its time at the entry points, which are the root spans of traces. The numbers
+// count only what exceeds the baseline.
 type Harm struct {
-	// Lost counts the requests that failed, and Delayed those that were slow. Waited is the sum of their delays
-	// in seconds.
+	// Lost counts the requests that users did not get served. Refused is the part of those that were refused or
+	// cancelled, and the others have failed. Refusals on top of the usual requests, such as a scanner's, are in neither.
 	Lost    float64 `json:"lost"`
+	Refused float64 `json:"refused,omitempty"`
+	// Delayed counts the requests that were slow. Waited is the sum of their delays in seconds.
 	Delayed float64 `json:"delayed"`
 	Waited  float64 `json:"waited"`
 	// Background has the same for messages and runs of jobs, for which no user waits. Only the impact of an incident has
@@ -35,19 +39,22 @@ func (h *Harm) delay() float64 { return h.Waited / max(h.Delayed, 1) }
 // weight returns how many requests of users one of the harmed requests is worth.
 func (h *Harm) weight() float64 { return 1 - (1-unfeltWeight)*h.background }
 
-// score converts harm to a number of lost requests.
-func (h *Harm) score() float64 { return (h.Lost + min(h.Waited/patience, h.Delayed)) * h.weight() }
+// score converts harm to a number of failed requests. A refusal counts half, because it may be the right answer.
+func (h *Harm) score() float64 {
+	return (h.Lost - h.Refused/2 + min(h.Waited/patience, h.Delayed)) * h.weight()
+}
 
 func (h *Harm) add(o *Harm) {
 	if all := h.Lost + h.Delayed + o.Lost + o.Delayed; all > 0 {
 		h.background = (h.background*(h.Lost+h.Delayed) + o.background*(o.Lost+o.Delayed)) / all
 	}
 	h.Lost, h.Delayed, h.Waited = h.Lost+o.Lost, h.Delayed+o.Delayed, h.Waited+o.Waited
+	h.Refused += o.Refused
 }
 
 // times returns a share of the harm.
 func (h *Harm) times(share float64) *Harm {
-	return &Harm{Lost: share * h.Lost, Delayed: share * h.Delayed, Waited: share * h.Waited, background: h.background}
+	return &Harm{Lost: share * h.Lost, Refused: share * h.Refused, Delayed: share * h.Delayed, Waited: share * h.Waited, background: h.background}
 }
 
 // ownHarm returns the harm of an episode if each of its calls were a request.
@@ -62,6 +69,9 @@ func (e *traced) harmIn(during *tally.Calls) *Harm {
 		here -= e.elsewhere
 	}
 	h := &Harm{Lost: min(added, here*bad)}
+	if e.isStatus() {
+		h.Refused = h.Lost
+	}
 	if e.what() == Slow && bad > 0 {
 		// The median of the slow calls keeps a few unrelated outliers from adding to the harm.
 		before, now := changes.SlowCalls(e.test, &e.usual, during)
@@ -217,13 +227,17 @@ func (g *group) lossesAtEntries(h *Harm, e *linked, calls []*span) *Harm {
 	entries, _ := entriesOf(calls, (*span).failsEntry)
 	entries = slices.DeleteFunc(entries, g.fleet.isStray)
 	requests := requestsOf(calls)
-	lost := h.Lost * float64(len(entries)) / float64(len(calls))
+	weight := h.Lost / float64(len(calls))
+	lost := weight * float64(len(entries))
+	h = &Harm{Lost: lost, background: g.fleet.backgroundShare(entries)}
 	failures := those(entries, func(s *span) bool { return s.failed })
 	// A refusal is no error in the rollups, and a few are normal.
-	if refused := len(entries) - len(failures); float64(refused) < changes.LargeErrorShare*float64(len(requests)) {
-		lost = min(lost, g.excessFailures(e, failures, calls, h.Lost/float64(len(calls))))
+	if float64(len(entries)-len(failures)) < changes.LargeErrorShare*float64(len(requests)) {
+		h.Lost = min(lost, g.excessFailures(e, failures, calls, weight))
+	} else {
+		h.Refused = weight * float64(tally.Count(entries, func(s *span) bool { return s.wentWrong() && !s.failed }))
 	}
-	return &Harm{Lost: lost, background: g.fleet.backgroundShare(entries)}
+	return h
 }
 
 // excessFailures returns how many more requests than usual have failed in the operations of some failures, while an
@@ -316,14 +330,12 @@ func (g *group) weigh() {
 		}
 		sums[l].add(h)
 	}
+	// Rare routes have no episodes, but each caller of a slow dependency has one.
+	levels = append(levels, g.sumOfUnrelated(those(all, func(e *linked) bool { return slices.Contains(g.members, e) }), Slow))
 	if len(g.mixed) > 0 { // the entry points, where all of the harm shows, may have been left out
 		levels = append(levels, g.sumOfUnrelated(all, Errors), g.sumOfUnrelated(all, Slow))
 	}
 	g.ofUsers = worstOf(levels, func(h *Harm) float64 { return 1 - h.background })
-	if g.traced {
-		g.refineLosses()
-		g.refineDelays()
-	}
 	g.inBackground = worstOf(levels, func(h *Harm) float64 { return h.background })
 	g.inBackground.background = 1
 	g.harm = g.ofUsers
@@ -359,160 +371,14 @@ func (g *group) sumOfUnrelated(episodes []*linked, what Kind) *Harm {
 	return sum
 }
 
-// entryShares returns the operations through which a kind of harm has reached users in the sample, each with the share
-// of those spans that are entry points. So an inner operation hardly counts if the root span of one trace is late. The
-// result is nil if these requests also suffer for another reason.
-func (g *group) entryShares(kind Kind, reaches func(*span) bool) map[*subject]float64 {
-	passed := map[*span]bool{}
-	for _, e := range g.episodes() {
-		if e.what() != kind {
-			continue
-		}
-		if e.elsewhere > minRelevantShare || e.cuts.SplitMinute() {
-			return nil
-		}
-		for _, s := range g.sampleOf(e) {
-			entry := s.entry()
-			if !entry.isRequest() || !reaches(s) || g.fleet.backgroundShare([]*span{entry}) > 0 {
-				continue
-			}
-			for ; s != entry.parent; s = s.parent {
-				passed[s] = true
-			}
-		}
-	}
-	spans := map[*subject][]*span{}
-	for s := range passed {
-		if g.mixed[effect{s.identity, kind}] {
-			return nil
-		}
-		if operation := g.fleet.operation(s.identity); operation != nil {
-			spans[operation] = append(spans[operation], s)
-		}
-	}
-	shares := map[*subject]float64{}
-	for operation, all := range spans {
-		shares[operation] = float64(tally.Count(all, func(s *span) bool { return !s.awaited })) / float64(len(all))
-	}
-	return shares
-}
-
-// riseAtEntries adds up the harmed calls of the operations of entryShares, and of the rare ones beside them. atMost
-// includes all beside them.
-func (g *group) riseAtEntries(shares map[*subject]float64, harmed func(*subject) float64) (rise, atMost float64) {
-	type layer struct {
-		traffic.Service
-		kind    int32
-		wrapper bool
-	}
-	ofLayer := map[layer][]float64{}
-	for _, s := range g.fleet.subjects {
-		if share, isReached := shares[s]; isReached {
-			l := layer{s.service, s.kind, s.wrapper}
-			ofLayer[l] = append(ofLayer[l], share)
-		}
-	}
-	for _, s := range g.fleet.subjects {
-		share, isReached := shares[s]
-		if !isReached && s.entry {
-			share = tally.Mean(ofLayer[layer{s.service, s.kind, s.wrapper}])
-		}
-		if share == 0 {
-			continue
-		}
-		n := harmed(s)
-		atMost += share * max(n, 0)
-		// The sample misses operations whose bad calls are too few for an episode of their own.
-		if isReached || n < 2*changes.MinBadCalls {
-			rise += share * n
-		}
-	}
-	return rise, atMost
-}
-
-// refineLosses replaces the estimate of lost requests by the rise of failures at the entry points, if they differ only
-// as a sample does. Where the rollups show every lost request, no more can be lost than they have.
-func (g *group) refineLosses() {
-	rise, atMost := g.riseAtEntries(g.entryShares(Errors, (*span).failsEntry), func(s *subject) float64 {
-		from, to := g.stepsWithMargins(s)
-		calm := g.fleet.baselineFor(s, g.lead().episode)
-		usual := g.fleet.sumOf(s.points, func(step int) bool { return step < from && slices.Contains(calm, step) })
-		during := g.fleet.sumOf(s.points, func(step int) bool { return step >= from && step < to })
-		return during.Excess(&usual, tally.Failures)
-	})
-	switch {
-	case math.Abs(g.ofUsers.Lost-rise) <= sampleError*rise:
-		g.ofUsers.Lost = rise
-	case atMost >= changes.MinBadCalls && g.lossesAreErrors():
-		g.ofUsers.Lost = min(g.ofUsers.Lost, atMost)
-	}
-}
-
-// stepsWithMargins returns the steps of a group, and the one on each side, which may have a few seconds of its fault.
-// It leaves out a margin that may have those of another fault in a subject's service.
-func (g *group) stepsWithMargins(s *subject) (from, to int) {
-	from = g.since()
-	to = g.measuredTo()
-	troubled := g.fleet.troubledSteps(func(u unrest) bool { return u.service == nodeOf(s.service) && (u.from < from-1 || u.to > to+1) })
-	if from > 0 && !troubled[from-1] {
-		from--
-	}
-	if to < g.line.steps && !troubled[to] {
-		to++
-	}
-	return from, to
-}
-
-// lossesAreErrors reports whether the entry point of each lost request in the sample is an error in rollups that were
-// read. It allows for a few whose client has left, as some always do.
-func (g *group) lossesAreErrors() bool {
-	var calls []*span
-	for _, e := range g.episodes() {
-		calls = append(calls, g.sampleOf(e)...)
-	}
-	entries, _ := entriesOf(calls, (*span).failsEntry)
-	hasLeft := func(s *span) bool { return !s.failed && s.outcome == derived.OutcomeCancelled }
-	isUncounted := func(s *span) bool { return !s.failed && !hasLeft(s) || g.fleet.operation(s.identity) == nil }
-	areFew := float64(tally.Count(entries, hasLeft)) <= changes.LargeErrorShare*float64(len(entries))
-	return areFew && !slices.ContainsFunc(entries, isUncounted)
-}
-
-// refineDelays adds the delayed requests of entry points that are too rare for an episode of their own. It never lowers
-// the estimate, because a small delay is lost in the noise there.
-func (g *group) refineDelays() {
-	period := untraced(&episode{from: g.since(), to: g.measuredTo(), baselineSteps: g.lead().baselineSteps})
-	period.verdict = &verdict{what: Slow}
-	rise, _ := g.riseAtEntries(g.entryShares(Slow, (*span).holdsUpEntry), func(s *subject) float64 {
-		like := g.fleet.episodeLike(period, s)
-		if like == nil {
-			return 0
-		}
-		h := like.ownHarm()
-		if h.delay() < g.ofUsers.delay()/2 { // it has merely drifted
-			return 0
-		}
-		return h.Delayed
-	})
-	if peer := g.lead().dependency; peer.Kind != rollups.Service { // it delays no more requests than it gets calls
-		var calls float64
-		for _, e := range g.episodes() {
-			if e.dependency == peer {
-				calls += e.during.Calls
-			}
-		}
-		rise = min(rise, calls)
-	}
-	if missed := rise - g.ofUsers.Delayed; missed > 0 && missed <= sampleError*rise {
-		g.ofUsers.Waited += missed * g.ofUsers.delay()
-		g.ofUsers.Delayed = rise
-	}
-}
-
 // worstOf returns the most losses and the longest wait among some shares of harms, and the most delayed requests among
 // those that account for half of that wait. A delay is plainest where the calls vary least.
 func worstOf(harms []*Harm, share func(*Harm) float64) (worst Harm) {
 	for _, h := range harms {
-		worst.Lost, worst.Waited = max(worst.Lost, share(h)*h.Lost), max(worst.Waited, share(h)*h.Waited)
+		if lost := share(h) * h.Lost; lost > worst.Lost {
+			worst.Lost, worst.Refused = lost, share(h)*h.Refused
+		}
+		worst.Waited = max(worst.Waited, share(h)*h.Waited)
 	}
 	for _, h := range harms {
 		if share(h)*h.Waited > worst.Waited/2 {
@@ -522,20 +388,8 @@ func worstOf(harms []*Harm, share func(*Harm) float64) (worst Harm) {
 	return worst
 }
 
-// reportedHarm returns the harm of a finding. It is nil unless traces have shown it.
-func (g *group) reportedHarm() *Harm {
-	if !g.traced {
-		return nil
-	}
-	h := g.ofUsers.inWholeRequests()
-	if other := g.inBackground.inWholeRequests(); other.Lost > 0 || other.delay() >= noticeable {
-		h.Background = other
-	}
-	return h
-}
-
 func (h *Harm) inWholeRequests() *Harm {
-	whole := &Harm{Lost: math.Round(h.Lost), Delayed: math.Round(h.Delayed)}
+	whole := &Harm{Lost: math.Round(h.Lost), Refused: math.Round(h.Refused), Delayed: math.Round(h.Delayed)}
 	if whole.Delayed > 0 {
 		whole.Waited = h.Waited
 	}

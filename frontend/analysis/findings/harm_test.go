@@ -246,19 +246,6 @@ func TestDeadServiceWithAFallbackComesAfterAnOutage(t *testing.T) {
 	}
 }
 
-func TestCountReplacesItsEstimate(t *testing.T) {
-	f := &Finding{Facts: &Facts{}, Harm: &Harm{Lost: 123, Background: &Harm{Lost: 12}}, Counted: &Counts{Background: &Counts{Lost: new(13)}}}
-	got := strings.Join(f.harmSentences(), " ")
-	if got != "About 120 requests failed because of it. 13 messages or runs of jobs failed because of it." {
-		t.Error(got)
-	}
-	f.Counted.Lost = new(200)
-	got = f.harmSentences()[0]
-	if got != "About 120 requests failed because of it." {
-		t.Errorf("with 77 requests that fail anyway: %s", got)
-	}
-}
-
 // The entry point had a fault of its own while the database was still well.
 func TestEarlierFaultHidesNoHarm(t *testing.T) {
 	found := newWorld(t).run(20, 30, func(m, _ int) *step {

@@ -91,10 +91,10 @@ func TestFailuresFromTheFirstSpanAreBlamed(t *testing.T) {
 		"its own code": {pages: "errors web own -5..", says: `"no key"`, root: young(func(hit bool) *step {
 			return server("web", 5, query(3)).failing(hit, "no key")
 		})},
-		"a callee": {pages: "errors pay own -5..", says: "fail because of pay since", root: young(func(hit bool) *step {
+		"a callee": {pages: "errors pay own -5..", says: "The errors originate in pay.", root: young(func(hit bool) *step {
 			return behindWeb(server("pay", 5, query(3)).failing(hit, "no key"))
 		})},
-		"a database": {pages: "errors pay pg dependency -5..", says: "fail because of pg since", root: young(func(hit bool) *step {
+		"a database": {pages: "errors pay pg dependency -5..", says: "The errors originate in pg.", root: young(func(hit bool) *step {
 			return behindWeb(server("pay", 5, query(3).failing(hit, "read only")).passing())
 		})},
 		"a database of twelve routes": {pages: "errors web pg dependency -5..", root: func(m, i int) *step {
@@ -142,7 +142,7 @@ func TestPageWithoutACause(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := findIn(t, source, time.Hour)
 			expectPages(t, a.Findings, "errors web -5..")
-			const title = "33 % of the requests to web (serve web) fail; no cause found"
+			const title = "33 % of the requests to web (serve web) fail"
 			if f := a.Findings[0]; !f.Unexplained || f.Title != title || len(a.Lacks) == 0 {
 				t.Errorf("%s; lacks %q", f.Title, a.Lacks)
 			}

@@ -2,6 +2,7 @@ package findings
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/conditions"
@@ -12,35 +13,93 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// The figures of a finding are those of its cause. Whoever is woken must first learn what users lose.
+// This file says what users lose, which is the title of a finding. Its other figures are those of its cause.
 
-// withLoss begins the title of a group's cause with what the entry that suffers most loses. If the group's own figures
-// say that, it only adds the entry's name, where they cover several.
-func (g *ranked) withLoss(title Clause) Clause {
+// The present goes back until it has latestHarmed harmed requests, which tell a share, but for at most latestMinutes.
+const latestHarmed, latestMinutes = 20, 5
+
+// presentOf returns where the present begins among the steps [from, to). It leaves out the first, which a fault seldom fills.
+func presentOf(from, to int, harmed func(step int) float64) int {
+	first := to - 1
+	for sum := harmed(first); first > from+1 && (sum == 0 || sum < latestHarmed && to-first < latestMinutes); {
+		first--
+		sum += harmed(first)
+	}
+	return first
+}
+
+// latestSteps returns the steps that a title tells of, for some calls: the present, or all once a group has ended.
+func (g *group) latestSteps(calls []tally.Calls, test tally.Test) (from, to int) {
+	if !g.ongoing || g.lead().as == Creep {
+		return g.from, g.measuredTo()
+	}
+	return presentOf(g.from, g.measuredTo(), func(step int) float64 { return calls[step].Bad[test] }), g.measuredTo()
+}
+
+// loss says what happens at the entries that suffer most from a group. It is nil if the group's own figures say that,
+// or if no entry is known to suffer.
+func (g *ranked) loss() Clause {
 	from := g.line.minute(g.since())
 	to := g.line.minute(g.measuredTo())
-	harmed := slices.DeleteFunc(slices.Clone(g.conditions), func(c *conditions.Condition) bool {
-		return c.Excuse != "" || !c.Signal.IsHarm() || c.During(from, to).Harmed == 0
+	harmed := those(g.conditions, func(c *conditions.Condition) bool {
+		return c.Excuse == "" && c.Signal.IsHarm() && c.During(from, to).Harmed > 0 && (c.IsFiring() || !g.ongoing)
 	})
-	if len(harmed) == 0 || g.severity == Minor {
-		return title
+	switch {
+	case g.excuse != "" || g.lead().everything:
+		return nil
+	case len(harmed) == 0:
+		return g.lossAtEndpoint()
 	}
-	worst := slices.MinFunc(harmed, func(a, b *conditions.Condition) int {
+	slices.SortStableFunc(harmed, func(a, b *conditions.Condition) int {
 		return cmp.Or(
 			cmpbool.FalseFirst(isInBackground(a), isInBackground(b)),
-			cmpbool.FalseFirst(g.fleet.mixesRoutes(a), g.fleet.mixesRoutes(b)),
 			cmpbool.FalseFirst(!a.Critical, !b.Critical),
+			cmpbool.FalseFirst(g.fleet.mixesRoutes(a), g.fleet.mixesRoutes(b)),
 			cmp.Compare(b.During(from, to).Added, a.During(from, to).Added),
 		)
 	})
-	isRoute := worst.Name != "" && !isInBackground(worst) && !g.fleet.mixesRoutes(worst)
-	switch {
-	case !g.measures(worst), worst.During(from, to).Hangs():
-		return slices.Concat(lossOf(worst, from, to), clause("and"), title)
-	case isRoute && len(g.measured()) > 1:
-		return slices.Concat(title, clause("aboveAll", words.OperationWords(worst.Name)))
+	worst := harmed[0]
+	alike := harmed[:1:1]
+	for _, c := range harmed {
+		isAlike := c.Type == worst.Type && g.fleet.serviceOfEntry(c) == g.fleet.serviceOfEntry(worst) && c.Signal == worst.Signal && c.Critical == worst.Critical
+		if isAlike && !slices.ContainsFunc(alike, func(o *conditions.Condition) bool { return o.Name == c.Name }) {
+			alike = append(alike, c)
+		}
 	}
-	return title
+	loss := lossOf(g.fleet.serviceOfEntry(worst).String(), alike, from, to, g.ongoing)
+	if worst.Signal == conditions.Refused && g.lead().isStatus() {
+		loss[1] = fact("refused")
+	}
+	return loss
+}
+
+// lossAtEndpoint is loss for a group without conditions. It tells of the endpoint whose episode has the most harm.
+func (g *group) lossAtEndpoint() Clause {
+	endpoints := those(g.harmful(), func(e *linked) bool {
+		calls := g.sampleOf(e)
+		isFelt := e.what() == Errors && g.ofUsers.Lost >= 1 || e.what() == Slow && g.ofUsers.delay() >= noticeable
+		return isFelt && len(calls) > 0 && g.fleet.endpointOf(calls[0]) == calls[0] && !g.fleet.isBackground(e)
+	})
+	if len(endpoints) == 0 {
+		return nil
+	}
+	e := slices.MaxFunc(endpoints, func(a, b *linked) int { return cmp.Compare(a.ownHarm().score(), b.ownHarm().score()) })
+	if slices.Contains(g.measured(), e) || e == g.route() || g.ongoing && !e.ongoing {
+		return nil
+	}
+	from, to := g.latestSteps(g.line.tallies(nil, e.points), e.test)
+	latest := g.fleet.sumOf(e.points, func(step int) bool { return step >= from && step < to })
+	who := g.fleet.nameOf(e).who + e.part.Words()
+	some := fact("shareOfRequests", words.Percent(latest.Share(e.test)), who)
+	switch {
+	case latest.Bad[e.test] == 0:
+		return nil
+	case e.what() == Slow:
+		return Clause{some, fact("takeLonger", words.RoughDuration(e.harmIn(&latest).delay()))}
+	case e.isStatus():
+		return Clause{some, e.statusFact()}
+	}
+	return Clause{some, fact("fail")}
 }
 
 func isInBackground(c *conditions.Condition) bool {
@@ -53,44 +112,41 @@ func (fl *fleet) mixesRoutes(c *conditions.Condition) bool {
 	return c.Type == conditions.Service || traits.Has(derived.Proxy) && !traits.Has(derived.Routed)
 }
 
-// measures reports whether the figures of a group are about the harm of a condition, or about its route.
-func (g *group) measures(c *conditions.Condition) bool {
-	lead := g.lead()
-	isOwn := lead.blamed().Name == "" && !lead.blamesCaller()
-	if !isOwn || c.Signal == conditions.Refused && !lead.isStatus() {
-		return false
-	}
-	// A proxy that names no routes has no more to say than the service behind it.
-	repeats := g.fleet.mixesRoutes(c) && lead.isEntry() && lead.reported() == signalKinds[c.Signal]
-	isOfEntry := func(e *linked) bool { return e != nil && g.fleet.isOfEntry(e.episode, c) }
-	return repeats && g.isBehind(c) || slices.ContainsFunc(append(g.measured(), g.route()), isOfEntry)
-}
-
-// isBehind reports whether the service of a group is that of a condition, or is called by it.
-func (g *group) isBehind(c *conditions.Condition) bool {
-	entry := g.fleet.serviceOfEntry(c)
-	own := g.lead().service
-	return own == entry || slices.Contains(g.fleet.service(own).callers, nodeOf(entry))
-}
-
-// entryWords names the entry of a condition.
-func entryWords(c *conditions.Condition) string {
+// entryWords names the entry of a condition, whose service has some name in texts.
+func entryWords(service string, c *conditions.Condition) string {
 	if c.Name == "" || c.Type == conditions.Queue {
-		return c.Service
+		return service
 	}
-	return c.Service + " (" + words.OperationWords(c.Name) + ")"
+	return service + " (" + words.OperationWords(c.Name) + ")"
 }
 
-// lossOf says what happens to the requests of a condition of harm in some minutes.
-func lossOf(c *conditions.Condition, from, to rollups.Minute) Clause {
-	sum := c.During(max(from, c.Since), min(to, c.Last+1))
+// lossOf says what happens to the requests of some conditions of one service and signal, the worst first. It tells of
+// the minutes [from, to), or of their latest if the harm goes on.
+func lossOf(service string, all []*conditions.Condition, from, to rollups.Minute, isOngoing bool) Clause {
+	c := all[0]
+	during := func(from, to rollups.Minute) (sum conditions.Figure) {
+		for _, o := range all {
+			sum.Add(o.During(from, to))
+		}
+		return sum
+	}
+	from, to = max(from, c.Since), min(to, c.Last+1)
+	if isOngoing {
+		harmed := func(m int) float64 { return during(rollups.Minute(m), rollups.Minute(m+1)).Harmed }
+		from = rollups.Minute(presentOf(int(max(from, c.Onset())), int(to), harmed))
+	}
+	sum := during(from, to)
 	share := words.Percent(sum.Harmed / max(sum.Requests, 1))
-	some := fact("shareOfRequests", share, entryWords(c))
+	entry := entryWords(service, c)
+	if len(all) > 1 {
+		entry = fmt.Sprintf("%s (%s and %d more)", service, words.OperationWords(c.Name), len(all)-1)
+	}
+	some := fact("shareOfRequests", share, entry)
 	switch c.Type {
 	case conditions.Consumer:
-		some = fact("shareOfMessages", share, entryWords(c))
+		some = fact("shareOfMessages", share, entry)
 	case conditions.Job:
-		some = fact("shareOfRuns", share, entryWords(c))
+		some = fact("shareOfRuns", share, entry)
 	}
 	if sum.Hangs() {
 		return Clause{some, fact("hang")}

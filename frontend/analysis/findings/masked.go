@@ -36,7 +36,7 @@ func (f *Finding) Mask(customers []string) {
 
 func (facts Facts) masked() *Facts {
 	facts.Title = facts.Title.masked()
-	facts.Opening = facts.Opening.masked()
+	facts.Fault = facts.Fault.masked()
 	facts.Figures.Values = maskedTexts(facts.Figures.Values)
 	facts.Evidence = Clause(facts.Evidence).masked()
 	facts.Cause = Clause(facts.Cause).masked()

@@ -69,16 +69,22 @@ func (g *group) measure(f *Finding, fine *latency) {
 	f.Measure = string(f.Kind)
 	f.Before = usual.Share(tally.Failed)
 	f.Now = during.Share(tally.Failed)
+	from, to := g.latestSteps(steps, g.lead().test)
+	latest := tally.Sum(steps[from:to])
+	f.latest = latest.Share(tally.Failed)
 	valueAt := func(step int) float64 { return steps[step].Share(tally.Failed) }
 	if g.lead().what() == Slow {
 		before := usual.Corrected
 		now := during.Corrected
+		lately := latest.Corrected
 		at := func(step int, q float64) float64 { return steps[step].Corrected(q) }
 		if all := fine.sum(g.from, g.measuredTo()); all.Count() > 0 && fine.usual.Count() > 0 {
 			before, now, at = fine.usual.Quantile, all.Quantile, func(step int, q float64) float64 { return fine.steps[step].Quantile(q) }
+			lately = fine.sum(from, to).Quantile
 		}
 		q := quantileToReport(before, now, during.StoredCalls)
 		f.Measure, f.Before, f.Now = fmt.Sprintf("p%.0f", 100*q), before(q), now(q)
+		f.latest = lately(q)
 		f.onlyTail = now(0.5)/before(0.5) < math.Sqrt(f.Now/f.Before)
 		valueAt = func(step int) float64 { return at(step, q) }
 	}
@@ -106,6 +112,12 @@ func (g *group) measureCount(f *Finding) {
 	f.Measure, f.Before, f.Now, f.Calls = countMeasures[f.Kind], e.before, e.now, wholeCalls(e.during.Calls)
 	if e.during.Estimated() {
 		f.EstimatedFrom = int64(e.during.StoredCalls)
+	}
+	f.latest = f.Now
+	if g.ongoing && f.Kind != Lag && e.to-e.from > latestMinutes { // a lag has its latest wait already
+		if values := those(e.values[e.to-latestMinutes:e.to], func(v float64) bool { return !math.IsNaN(v) }); len(values) > 0 {
+			f.latest = tally.Mean(values)
+		}
 	}
 	g.setSeries(f, func(step int) float64 { return e.values[step] })
 }

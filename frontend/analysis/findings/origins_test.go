@@ -132,11 +132,11 @@ func TestBlameForFailures(t *testing.T) {
 		"a dependency": {want: "errors pay pg dependency -4..", title: "100 % of the calls to pg fail", call: func(broken bool, _ int) *step {
 			return client(1, server("pay", 5, query(3).failing(broken, "deadlock")).passing())
 		}},
-		"a callee that is gone from an address with another name": {want: "errors web pay wait -4..", title: "pay is down: 100 % of the calls to it fail",
+		"a callee that is gone from an address with another name": {want: "errors web pay wait -4..", title: "pay is down",
 			call: func(broken bool, _ int) *step {
 				return pick(broken, peer("10.0.0.7", 1).failing(true, "refused"), client(1, server("pay", 5)).with("server.address", "10.0.0.7"))
 			}},
-		"a callee that is gone behind a proxy": {want: "errors web pay wait -4..", title: "pay is down: 100 % of the calls to it fail", call: func(broken bool, _ int) *step {
+		"a callee that is gone behind a proxy": {want: "errors web pay wait -4..", title: "pay is down", call: func(broken bool, _ int) *step {
 			proxy := envoy("envoy", 1, server("pay", 5))
 			if broken { // Envoy sets no span status
 				proxy.with("http.status_code", "503").children[0].with("http.status_code", "503").children = nil

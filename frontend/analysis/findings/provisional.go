@@ -15,7 +15,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings/words"
 	"github.com/clewtrace/clew/frontend/analysis/significance"
 	"github.com/clewtrace/clew/internal/cmpbool"
-	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -374,11 +373,8 @@ func (f *Finding) measureCondition(c *conditions.Condition, from rollups.Minute)
 			f.Kind = Traffic
 		}
 	default:
-		f.Harm = &Harm{Lost: math.Round(max(sum.Added, 0))}
-		if c.Usual.IsFloor() { // nothing shows that any of them are usual
-			f.Harm.Lost = math.Round(sum.Harmed)
-		}
-		if c.Type == conditions.Consumer || c.Type == conditions.Job {
+		f.Harm = lossesCounted(c, from, c.Last+1).inWholeRequests()
+		if isInBackground(c) {
 			f.Harm = &Harm{Background: f.Harm}
 		}
 	}
@@ -507,37 +503,24 @@ func (fl *fleet) dependencyOf(call *span) rollups.Node {
 
 // conditionFacts returns the facts of a provisional finding.
 func (f *Finding) conditionFacts(c *conditions.Condition) *Facts {
-	facts := &Facts{Title: f.conditionTitle(c), Measured: cmp.Or(entryWords(c), "all services"), Exception: f.exception}
-	if f.Unexplained {
-		facts.Opening = facts.Title
-		facts.Title = slices.Concat(facts.Title, clause("noCause"))
-	}
-	if c.Hang != nil {
-		facts.Cause = hangFacts(c.Hang)
-	}
+	facts := &Facts{Title: f.conditionTitle(c), Measured: cmp.Or(entryWords(c.Service, c), "all services"), Exception: f.exception}
 	switch {
 	case c.Signal == conditions.Absent:
-		facts.Figures = fact("rateExpected", words.RateText(f.Before))
 		facts.Cause = absenceFacts(c)
-	case c.Signal == conditions.Lag:
-		facts.Figures = fact("noFigures")
-	case c.Usual.IsFloor():
-		facts.Figures = fact("ofNewEntry", figure.Count(f.Calls))
-	default:
-		facts.Figures = fact("ofEntry", figure.Count(f.Calls), words.Percent(c.Usual.Harmed))
+	case c.Hang != nil:
+		facts.Cause = hangFacts(c.Hang)
+	}
+	if blamed := cmp.Or(f.Dependency, f.Service); blamed != c.Service {
+		facts.Fault = clause("originate", blamed)
 	}
 	return facts
 }
 
 func (f *Finding) conditionTitle(c *conditions.Condition) Clause {
-	who := entryWords(c)
-	switch blamed := cmp.Or(f.Dependency, f.Service); {
+	who := entryWords(c.Service, c)
+	switch {
 	case c.Signal.IsHarm():
-		loss := lossOf(c, rollups.Of(time.UnixMilli(f.Since)), c.Last+1)
-		if blamed != c.Service {
-			loss = append(loss, fact("becauseOf", blamed))
-		}
-		return loss
+		return lossOf(c.Service, []*conditions.Condition{c}, rollups.Of(time.UnixMilli(f.Since)), c.Last+1, f.Until == 0)
 	case c.Signal == conditions.Lag:
 		return clause("lag", who, words.RoughDuration(f.Now), c.Name)
 	case c.Type == conditions.Environment:

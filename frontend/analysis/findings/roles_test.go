@@ -130,6 +130,12 @@ func TestRoles(t *testing.T) {
 			resolver := internal("graphql.resolve cart", 5).with("graphql.field.path", "cart")
 			return graphQL(internal(pick(i < 30, "query Cart", "query Home"), 1, resolver.failing(late && i < 20, "no cart")))
 		}},
+		"a nested field fails after its parent has ended": {want: "errors graph own -5..", says: "About 100 requests failed.", lost: 100, root: func(late bool, i int) *step {
+			price := detached(internal("graphql.resolve cart.price", 0.1).with("graphql.field.path", "cart.price"))
+			price.late = 3 * time.Millisecond
+			cart := internal("graphql.resolve cart", 5, price.failing(late && i < 20, "no price")).with("graphql.field.path", "cart")
+			return graphQL(internal("query Cart", 1, cart, internal("serialize", 10)))
+		}},
 		"some starts are cold": {root: func(late bool, i int) *step { return function(late && i < 5) }},
 		"most starts are cold": {want: "slow resize own -5..", root: func(late bool, i int) *step { return function(late && i < 30) }},
 		"a service gains a sidecar": {root: func(late bool, i int) *step {

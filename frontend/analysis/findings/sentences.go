@@ -3,12 +3,12 @@ package findings
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/analysis/affected"
 	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
 	"github.com/clewtrace/clew/frontend/analysis/findings/words"
 	"github.com/clewtrace/clew/internal/figure"
@@ -19,7 +19,7 @@ func (facts *Facts) HasWords() bool {
 	if facts == nil {
 		return false
 	}
-	all := slices.Concat(facts.Title, facts.Opening, Clause{facts.Figures}, facts.Evidence, facts.Cause, slices.Concat(facts.Effects...))
+	all := slices.Concat(facts.Title.first(), facts.Fault.first(), facts.Evidence, facts.Cause, slices.Concat(facts.Effects...))
 	return !slices.ContainsFunc(all, func(f Fact) bool { return words.Wordings[f.Kind] == "" })
 }
 
@@ -30,14 +30,15 @@ func (f *Finding) Describe(now time.Time) {
 		return
 	}
 	v := words.Voice{IsPast: f.Until != 0, Statement: strconv.Quote(f.Statement)}
-	f.Title = v.Say(f.Facts.Title...)
+	f.Title = v.Say(f.Facts.Title.first()...)
 	f.ShortDetails = nil
 	if f.Facts.IsProrated {
 		f.Details = append(f.harmSentences(), "Its figures up to the end of this time range are estimated from those of its whole time.")
 		f.Summary = fmt.Sprintf("%s %s UTC. %s", f.Title, f.when(time.Time{}), strings.Join(f.Details, " "))
 		return
 	}
-	evidence := f.evidenceSentences(v, now)
+	opening := slices.DeleteFunc([]string{fmt.Sprintf("%s %s UTC.", f.Title, f.when(now)), f.Fault(), f.Figure()}, func(s string) bool { return s == "" })
+	evidence := append(opening, v.Sentences(f.Facts.Evidence)...)
 	cause := f.originSentences(v)
 	impact := f.impactSentences()
 	f.Details = slices.Concat(cause, impact)
@@ -48,11 +49,20 @@ func (f *Finding) Describe(now time.Time) {
 	}
 }
 
-// evidenceSentences says what has changed, when, and by how much.
-func (f *Finding) evidenceSentences(v words.Voice, now time.Time) []string {
-	opening := cmp.Or(v.Say(f.Facts.Opening...), v.Say(f.Facts.Title...))
-	first := fmt.Sprintf("%s %s UTC%s", opening, f.when(now), v.Say(f.Facts.Figures))
-	return append([]string{first}, v.Sentences(f.Facts.Evidence)...)
+// Fault says in a sentence what is wrong with what a finding blames. It is empty if the title says that.
+func (f *Finding) Fault() string {
+	var facts Facts
+	if f.Facts.HasWords() {
+		facts = *f.Facts
+	}
+	v := words.Voice{IsPast: f.Until != 0}
+	if f.Place != nil {
+		return v.Fill("The $1 $2$3", f.Place.Kind, f.Dependency, cmp.Or(v.Say(facts.Figures), v.Fill(" ${is|was} at fault.")))
+	}
+	if fault := v.Say(facts.Fault.first()...); fault != "" && fault != v.Say(facts.Title.first()...) {
+		return fault + "."
+	}
+	return ""
 }
 
 // when returns the time of a finding in words. Times include the date unless they are on the same day as now.
@@ -151,31 +161,57 @@ func (f *Finding) sufferingSentences() []string {
 }
 
 func (f *Finding) harmSentences() []string {
-	if f.Harm == nil {
-		return nil
-	}
-	counted := cmp.Or(f.Counted, &Counts{})
-	background := "messages or runs of jobs"
-	if f.Facts.OfWaits {
-		background = "attempts to fetch work"
-	}
-	return slices.Concat(f.Harm.sentences(counted, "requests"), f.Harm.Background.sentences(cmp.Or(counted.Background, &Counts{}), background))
+	return append(f.HarmSentences(false, nil), f.HarmSentences(true, nil)...)
 }
 
-// sentences describes a harm, which may be nil. what names the things that it counts. A count replaces its estimate
-// if the two are within a fifth. Otherwise it includes many calls that go wrong anyway, or misses small delays.
-func (h *Harm) sentences(counted *Counts, what string) (sentences []string) {
-	number := func(estimate float64, count *int) string {
-		if count != nil && math.Abs(float64(*count)-estimate) <= float64(*count)/5+1 {
-			return figure.Count(*count)
+// HarmSentences words the harm to requests, or that in the background. Every text takes its numbers from here. hit says
+// whom the finding has hit, and may be nil.
+func (f *Finding) HarmSentences(isBackground bool, hit *affected.Summary) (sentences []string) {
+	h := f.Harm
+	one, many := "request", "requests"
+	if h != nil && isBackground {
+		h = h.Background
+		one, many = "message or job", "messages or jobs"
+		if f.Facts != nil && f.Facts.OfWaits {
+			one, many = "attempt to fetch work", "attempts to fetch work"
 		}
-		return "About " + figure.Rounded(estimate, 2)
 	}
-	if h != nil && h.Lost > 1 {
-		sentences = append(sentences, fmt.Sprintf("%s %s failed because of it.", number(h.Lost, counted.Lost), what))
+	if h == nil {
+		return nil
 	}
-	if h != nil && h.Delayed > 1 && h.delay() >= changes.MinDelay {
-		sentences = append(sentences, fmt.Sprintf("%s %s took %s longer.", number(h.Delayed, counted.Delayed), what, words.RoughDuration(h.delay())))
+	count := func(n float64) string {
+		if n < 1.5 {
+			return "1 " + one
+		}
+		return figure.Rounded(n, 2) + " " + many
+	}
+	add := func(kind string, n float64, what string) {
+		var who, where string
+		if hit != nil && hit.Harm == kind && hit.Background == isBackground {
+			who, where = hit.Among(f.AffectedRequests()).Who(), hit.Where()
+		}
+		if n >= 1.5 {
+			what = "About " + what
+		}
+		sentences = append(sentences, words.Voice{}.Fill("$1${ for 2}${, 3}.", what, who, where))
+	}
+	refused := count(h.Refused) + " were refused"
+	if h.Refused < 1.5 {
+		refused = count(1) + " was refused"
+	}
+	if f.Kind != Status {
+		refused += " or cancelled"
+	}
+	switch failed := h.Lost - h.Refused; {
+	case failed >= 1 && h.Refused >= 1:
+		add(affected.Lost, failed, count(failed)+" failed and "+refused)
+	case failed >= 1:
+		add(affected.Lost, failed, count(failed)+" failed")
+	case h.Refused >= 1:
+		add(affected.Lost, h.Refused, refused)
+	}
+	if h.Delayed >= 1 && h.delay() >= changes.MinDelay {
+		add(affected.Delayed, h.Delayed, count(h.Delayed)+" took "+words.RoughDuration(h.delay())+" longer")
 	}
 	return sentences
 }

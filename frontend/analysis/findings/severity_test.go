@@ -58,6 +58,9 @@ func TestStraysAndBrokenRoutes(t *testing.T) {
 		"a crawler of a bucket": {100, func(_ bool, i int) *step {
 			return server("web", 1, peer("files", 5).failing(i >= 40, "404")).with("http.status_code", pick(i < 40, 200, 404))
 		}, ""},
+		"a scanner gets two codes": {160, func(late bool, i int) *step {
+			return pick(i < 80, get("/books/", i, pick(i < 40, 200, 401)), crawl(late, i))
+		}, ""},
 		"guessed tokens in gRPC":    {100, func(_ bool, i int) *step { return server("web", 5).with("rpc.grpc.status_code", pick(i < 40, 0, 16)) }, ""},
 		"a crawler beside a fault":  {140, func(late bool, i int) *step { return crawl(late, i).failing(late && i < 10, "bug") }, "errors web own -3.."},
 		"a broken route":            {40, func(late bool, i int) *step { return pick(late && i >= 15, gone(i), user(i)) }, broken},

@@ -581,12 +581,18 @@ func siteFacts(f *Finding) *Facts {
 		}
 	}
 	services := strconv.Itoa(len(f.Place.Services))
-	if trouble == places.Dead {
-		return &Facts{Title: clause("placeDown", services, f.Place.Kind, s.Name(), s.Cluster), Figures: fact("placeSilent")}
-	}
 	share := func(c places.Calls) string { return words.Percent(c.Bad[trouble] / c.All) }
-	if trouble == places.Slow {
-		return &Facts{Title: clause("placeSlow", services, f.Place.Kind, s.Name(), s.Cluster), Figures: fact("slowThere", share(there), share(elsewhere))}
+	facts := &Facts{Title: clause("placeFails", services)}
+	switch trouble {
+	case places.Dead:
+		facts.Figures = fact("placeSilent")
+	case places.Slow:
+		facts.Title, facts.Figures = clause("placeSlow", services), fact("slowThere", share(there), share(elsewhere))
+	default:
+		facts.Figures = fact("failThere", share(there), share(elsewhere))
 	}
-	return &Facts{Title: clause("placeFails", services, f.Place.Kind, s.Name(), s.Cluster), Figures: fact("failThere", share(there), share(elsewhere))}
+	if s.Cluster != "" {
+		facts.Cause = clause("inCluster", s.Cluster)
+	}
+	return facts
 }

@@ -71,7 +71,7 @@ func TestLockBehindAPoolWithoutSpans(t *testing.T) {
 			if outline(found[:1]) != c.want || blamesPool && len(found) > 1 {
 				t.Errorf("got %q, want %q", outline(found), c.want)
 			}
-			if strings.Contains(found[0].Title, "waits for its pool") != blamesPool {
+			if strings.Contains(found[0].Summary, "waits for its pool") != blamesPool {
 				t.Error(found[0].Title)
 			}
 		})

@@ -25,7 +25,7 @@ func (f *finder) markStrays(ctx context.Context, fl *fleet, episodes []*episode)
 		if fl.isBefore(e) || !e.code.IsMistake() {
 			continue
 		}
-		e.stray = fl.areStrays(e, func() float64 {
+		e.stray = fl.areStrays(e, episodes, func() float64 {
 			checks++
 			if checks > maxChecks {
 				return 1
@@ -39,9 +39,16 @@ func (f *finder) markStrays(ctx context.Context, fl *fleet, episodes []*episode)
 	}
 }
 
-// areStrays judges the refused calls of an episode. It asks for their knownShare only if the counts leave a doubt.
-func (fl *fleet) areStrays(e *episode, knownShare func() float64) bool {
+// areStrays judges the refused calls of one of the episodes of status codes. It asks for their knownShare only if the
+// counts leave a doubt.
+func (fl *fleet) areStrays(e *episode, all []*episode, knownShare func() float64) bool {
 	ofOperation := fl.balanceOf(e, fl.countsOf(e.subject))
+	for _, o := range all { // a scanner gets several codes, and the others are no surge of users
+		if o.identity == e.identity && o.reply != e.reply && ofOperation.missing < 0 {
+			beside := fl.sumOf(o.points, e.includes)
+			ofOperation.missing = min(ofOperation.missing+max(beside.Excess(&o.usual, tally.Failures), 0), 0)
+		}
+	}
 	// The calls of a route that is gone get the name of another operation.
 	ofService := fl.balanceOf(e, fl.services[e.service].requests)
 	onTop := ofOperation.comesOnTop()

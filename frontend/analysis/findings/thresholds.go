@@ -212,8 +212,6 @@ const (
 	// unfeltWeight is the weight of messages and of the runs of jobs, and of a change in a service whose entry points
 	// show none. It is low, so that what users are known to feel ranks first.
 	unfeltWeight = 0.1
-	// sampleError is the share by which an estimate from sampledTraces traces may be off.
-	sampleError = 0.3
 )
 
 const (

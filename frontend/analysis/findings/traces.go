@@ -76,6 +76,7 @@ type span struct {
 	// saysGivingUp is set if its error is a timeout or a cancellation.
 	saysGivingUp bool
 	isGraphQL    bool // an operation, and no resolver
+	isResolver   bool
 	// decides is set if its failure is that of its request, whatever the spans above it say, as in GraphQL or an RPC within HTTP.
 	decides bool
 	// carries is set for the spans above the request of the trace, and endsRequest for the one that gives it its outcome.
@@ -512,15 +513,20 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.proxy = traits.Has(derived.Proxy) || class == derived.ClassProxy || s.service.Name != sender.Name
 	s.isOwnReply = s.isOwnReply && s.failed
 	s.isGraphQL = class == derived.ClassGraphQL
-	s.decides = class == derived.ClassResolver || (s.isGraphQL || s.isLayer) && s.role == derived.RoleRequest || s.isLayer && traits.Has(traffic.StandsIn)
+	s.isResolver = class == derived.ClassResolver
+	s.decides = s.isResolver || (s.isGraphQL || s.isLayer) && s.role == derived.RoleRequest || s.isLayer && traits.Has(traffic.StandsIn)
 	if operation := fl.operation(s.identity); operation != nil {
 		s.decides = s.decides || operation.entry && !operation.wrapper && !rollups.IsIncoming(s.kind)
 	}
 	return s, of.Left, of.ParentLeft
 }
 
-// isAwaited reports whether the parent of a span waited for it.
+// isAwaited reports whether the parent of a span waited for it. The resolver of a nested field begins when that of its
+// parent has ended, but their request waits for both.
 func (s *span) isAwaited() bool {
+	if s.isResolver && s.parent != nil && s.parent.isResolver {
+		return true
+	}
 	return s.parent != nil && spans.Awaits(s.parent.work(), s.work(), s.parent.service == s.service && s.parent.proxy == s.proxy)
 }
 

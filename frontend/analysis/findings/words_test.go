@@ -65,7 +65,7 @@ func TestRefusedConnectionIsTheCallees(t *testing.T) {
 		socket := detached(inner("tcp.connect", 0.5).with("server.address", "10.0.0.7").failing(m >= -4, "refused"))
 		return server("web", 5, pick(m >= -4 || i%10 == 0, []*step{socket, call}, []*step{call})...).passing()
 	}).expect(true, "errors web stock wait -4..")[0]
-	if causeTitle(f) != "stock is down: 100 % of the calls to it fail" {
+	if causeTitle(f) != "stock is down" {
 		t.Error(f.Title)
 	}
 }
@@ -85,7 +85,7 @@ func TestJobThatFailsRunAfterRun(t *testing.T) {
 			found := newWorld(t).run(110, 3, func(m, i int) *step {
 				return pick(i > 0, server("web", 5), pick(m%c.period == 0, job("backup", query(5)).failing(c.fails(m/c.period), "disk full"), nil))
 			}).expect(true, c.want)
-			if c.want != "" && (!strings.HasSuffix(found[0].Title, "run after run") || found[0].Severity == Minor || found[0].Message != "disk full") {
+			if c.want != "" && (!strings.HasSuffix(causeTitle(found[0]), "run after run") || found[0].Severity == Minor || found[0].Message != "disk full") {
 				t.Errorf("%s: %s", found[0].Severity, found[0].Summary)
 			}
 		})
@@ -97,7 +97,7 @@ func TestJobThatOftenFails(t *testing.T) {
 	f := newWorld(t).run(110, 3, func(m, i int) *step {
 		return pick(i > 0, server("web", 5), pick(m%5 == 0, job("backup", query(5)).failing(m >= -15 || m%2 != 0, "disk full"), nil))
 	}).expect(true, "errors backup own -15..")[0]
-	if f.Severity == Minor || !strings.Contains(f.Summary, "About 3 messages or runs of jobs failed") {
+	if f.Severity == Minor || !strings.Contains(f.Summary, "About 3 messages or jobs failed") {
 		t.Errorf("%s: %s", f.Severity, f.Summary)
 	}
 }
@@ -120,7 +120,7 @@ func TestRareJobThatFailsRunAfterRun(t *testing.T) {
 				}
 				return pick(m%5 == 1-5, server("web", 5), nil)
 			}).expect(true, c.want)
-			if c.want != "" && (found[0].Title != "backup fails run after run" || found[0].Severity == Minor || found[0].Message != "disk full") {
+			if c.want != "" && (causeTitle(found[0]) != "backup fails run after run" || found[0].Severity == Minor || found[0].Message != "disk full") {
 				t.Errorf("%s: %s", found[0].Severity, found[0].Summary)
 			}
 		})

@@ -13,9 +13,6 @@ type Recorded struct {
 	Since, Until time.Time
 }
 
-// RecordedLost is the number of requests that failed in each incident of the history.
-const RecordedLost = 917
-
 // Incidents returns those of the history, the newest first. One ends with every hour. The newest is that of the service
 // Failing, and the spans show no other. They show that one only if all blocks are stored.
 func (d *Data) Incidents() (all []Recorded) {
@@ -64,7 +61,7 @@ func (r Recorded) record() object {
 	until := r.Until.UnixMilli()
 	return object{
 		"id": r.ID, "key": ServiceName(r.Service), "since": since, "until": until, "opened": since, "seen": until, "lasted": until,
-		"namespaces": object{ServiceName(r.Service): []string{""}}, "finding": r.finding(), "counts": object{"lost": RecordedLost},
+		"namespaces": object{ServiceName(r.Service): []string{""}}, "finding": r.finding(),
 		"standing": object{"score": since}, // the newest is the worst
 	}
 }

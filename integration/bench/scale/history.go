@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/integration/bench/fortnight"
 	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/internal/vfs"
@@ -128,20 +127,4 @@ func (b *Billion) checkHistory(limit int) func([]byte, Interval) error {
 		}
 		return sameSet(listed, want)
 	}
-}
-
-// checkCounted checks that an incident has the count that the history has. Other binaries may not read that.
-func (b *Billion) checkCounted(body []byte, _ Interval) error {
-	if b.other != nil {
-		return errNotChecked
-	}
-	var got struct {
-		Incidents []struct {
-			Finding struct{ Counted struct{ Lost float64 } }
-		}
-	}
-	if err := json.Unmarshal(body, &got); err != nil || len(got.Incidents) != 1 {
-		return cmp.Or(err, fmt.Errorf("%d incidents", len(got.Incidents)))
-	}
-	return about("failed requests", got.Incidents[0].Finding.Counted.Lost, fortnight.RecordedLost)
 }

@@ -52,43 +52,40 @@ func (b *Billion) startPage() visit {
 // storedIncident returns the page of the newest incident of the history, once it has ended.
 func (b *Billion) storedIncident() visit {
 	id := b.data.Incidents()[0].ID
-	return pageOf("An incident", incidentByID(id)).then(b.incidentPanels(incidentByID(id, "count", "true").checked(b.checkCounted))...)
+	return pageOf("An incident", incidentByID(id)).then(b.incidentPanels()...)
 }
 
-// ongoingIncident returns the same page as a link in a notification opens it. Nobody asks for a costly count.
+// ongoingIncident returns the same page as a link in a notification opens it.
 func (b *Billion) ongoingIncident() visit {
 	id := b.data.Incidents()[0].ID
-	count := following("/api/clew/incidents", func(h *struct{ Incidents []struct{ CostlyCount bool } }) (Question, bool) {
-		return incidentByID(id, "count", "true"), len(h.Incidents) > 0 && !h.Incidents[0].CostlyCount
-	})
-	return pageOf("An ongoing incident", incidentByID(id)).then(append(b.incidentPanels(count), plain("/api/clew/notifications"))...)
+	return pageOf("An ongoing incident", incidentByID(id)).then(append(b.incidentPanels(), plain("/api/clew/notifications"))...)
 }
 
-func incidentByID(id string, params ...string) Question {
-	return plain("/api/clew/incidents", append(params, "id", id, "limit", "500")...).checked(checkListed("incidents", 1))
+func incidentByID(id string) Question {
+	return plain("/api/clew/incidents", "id", id, "limit", "500").checked(checkListed("incidents", 1))
 }
 
 // detectedIncident returns the page of the first finding.
 func (b *Billion) detectedIncident() visit {
 	type findings struct{ Findings []struct{ IncidentID string } }
-	byID := func(params ...string) Question {
+	byID := func() Question {
 		return following("/api/clew/findings", func(f *findings) (Question, bool) {
 			if len(f.Findings) == 0 {
 				return Question{}, false
 			}
 			id := f.Findings[0].IncidentID
-			return incidentByID(id, params...), id != ""
+			return incidentByID(id), id != ""
 		})
 	}
-	return visitOf("… the page of an incident", byID()).then(b.incidentPanels(byID("count", "true"))...)
+	return visitOf("… the page of an incident", byID()).then(b.incidentPanels()...)
 }
 
 // incidentPanels returns what the page of an incident asks once it has that. It is the same for both time ranges.
-func (b *Billion) incidentPanels(count Question) []Question {
+func (b *Billion) incidentPanels() []Question {
 	lasting := func(length time.Duration) func(Interval) Interval {
 		return func(in Interval) Interval { return Interval{To: in.To, Length: length} }
 	}
-	return []Question{count, plain("/api/clew/rules"),
+	return []Question{plain("/api/clew/rules"),
 		timed("/api/clew/deployments").over(lasting(fortnight.Incident + time.Hour)),
 		withBaselineBefore(timed("/api/clew/breakdown", "q", failingCalls, "wholeTraces", "false", "quick", "true").checked(b.checkRequests)).over(lasting(fortnight.Incident))}
 }

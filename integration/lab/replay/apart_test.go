@@ -118,7 +118,7 @@ func TestReturnKeepsTheFirstOutage(t *testing.T) {
 	alone := Run(t, recordMarket(1, first), Options{}).Faults[0].Incident()
 	both := Run(t, recordMarket(1, first, outage(14*time.Minute)), Options{}).Faults[0].Incident()
 	f := both.Finding
-	if f.Since != alone.Since || math.Abs(harmed(both)/harmed(alone)-2) > 0.4 || strings.Count(f.Summary, "failed because of it") != 1 {
+	if f.Since != alone.Since || math.Abs(harmed(both)/harmed(alone)-2) > 0.4 || strings.Count(f.Summary, " requests failed") != 1 {
 		t.Errorf("twice: %s\nonce: %s", f.Summary, alone.Finding.Summary)
 	}
 }

@@ -50,7 +50,7 @@ func (f *failures) Errorf(string, ...any) { f.count++ }
 // TestContradictedTitleFails gives other titles to the page of an exhausted pool.
 func TestContradictedTitleFails(t *testing.T) {
 	report := Run(t, exhaustedPool(), Options{})
-	if len(report.Incidents) != 1 || len(report.pages) < 2 || !strings.Contains(report.Incidents[0].Finding.Title, "its pool") {
+	if len(report.Incidents) != 1 || len(report.pages) < 2 || !strings.Contains(report.Incidents[0].Finding.Summary, "its pool") {
 		t.Fatalf("want one incident about the pool, with its first and its last page:\n%v", report)
 	}
 	pool := report.Incidents[0]

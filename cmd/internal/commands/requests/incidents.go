@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/frontend/notify"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
 )
@@ -24,12 +25,13 @@ import (
 func NewIncidentsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "incidents", Short: "List the open incidents, and those that have ended", SuggestFor: []string{"findings", "problems"},
-		Long: `List the incidents of a running Clew: first the open ones by severity, and then those
+		Long: `List the incidents of a running Clew: first the open ones by urgency, and then those
 that ended in the time range. The default is the last hour. A stored incident that is
 open is listed however old it is. Others, as in imported spans, are detected only in
 the time range. Times are in UTC. A wide terminal also shows an example for clew trace.
-Footnotes say why the minor incidents did not page. Below the table, each open incident
-has three lines: impact, cause and evidence. The JSON has all details.
+Each title has its cause below it. Footnotes say why the minor incidents did not page.
+Below the table, each open incident has three lines: impact, cause and evidence. The
+JSON has all details.
 
 ` + exactnessHelp,
 		Example: `  clew incidents
@@ -95,7 +97,7 @@ func (o *lister) withMutes(ctx context.Context, list []incidents.Incident) []lis
 	return shown
 }
 
-// incidents returns those of the time range: the open ones by severity, and then the others, the latest first.
+// incidents returns those of the time range: the open ones by urgency, and then the others, the latest first.
 func (o *lister) incidents(ctx context.Context, service string) ([]incidents.Incident, error) {
 	var h incidents.History
 	// Without examine, the list would lack the last minutes, and the time of imported spans.
@@ -107,13 +109,12 @@ func (o *lister) incidents(ctx context.Context, service string) ([]incidents.Inc
 	if h.More > 0 {
 		o.addIncomplete("it lacks " + plural.Of(h.More, "earlier incident") + ": shorten the time range")
 	}
-	urgency := func(i *incidents.Incident) int {
-		if !o.isOpen(i) {
-			return -1
+	slices.SortStableFunc(h.Incidents, func(a, b incidents.Incident) int {
+		if o.isOpen(&a) && o.isOpen(&b) {
+			return findings.ByUrgency(a.Finding, b.Finding)
 		}
-		return slices.Index([]findings.Severity{findings.Minor, findings.Major, findings.Critical}, i.Finding.Severity)
-	}
-	slices.SortStableFunc(h.Incidents, func(a, b incidents.Incident) int { return urgency(&b) - urgency(&a) })
+		return cmpbool.FalseFirst(!o.isOpen(&a), !o.isOpen(&b))
+	})
 	return h.Incidents, nil
 }
 
@@ -182,6 +183,11 @@ func incidentTable(list []listedIncident, columns int, reasons *whyMinor) *statu
 			status.Text(cmp.Or(f.Environment, "-")), status.Code(i.ID), status.Code(example),
 		}
 		t.Rows = append(t.Rows, row[:len(t.Columns)])
+		if f.Lines != nil {
+			cause := make([]status.Cell, len(t.Columns))
+			cause[slices.Index(t.Columns, "INCIDENT")] = status.Text(terminal.Cut(terminal.Safe(f.Lines.Cause), roomy)) // a longer one would widen all rows
+			t.Rows = append(t.Rows, cause)
+		}
 	}
 	return t
 }

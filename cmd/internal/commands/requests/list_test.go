@@ -14,7 +14,7 @@ func TestIncidentsAndServices(t *testing.T) {
 	const services = `{"services":[{"name":"web","now":{"calls":2000,"errors":1,"p95":0.00762}},{"name":"auth"},{"name":"cart"},{"name":"clew"},
 		{"name":"mail","trouble":["failing","slower"],"ended":[{"trouble":"failing","since":60000,"until":240000}]}]}`
 	const incidents = `{"incidents":[
-		{"since":60000,"until":180000,"finding":{"kind":"slow","service":"auth","severity":"critical","title":"over","lines":{"impact":"past"}}},
+		{"since":60000,"until":180000,"finding":{"kind":"slow","service":"auth","severity":"critical","title":"over","lines":{"impact":"past","cause":"A bug."}}},
 		{"since":60000,"review":{"status":"dismissed"},"finding":{"service":"auth","severity":"major","title":"harmless"}},
 		{"since":1,"finding":{"service":"cart","dependency":"db","severity":"minor","whyMinor":{"text":"Too brief.\u001b[2J"},"title":"slow\u001b[2J","suffering":["web"]}},
 		{"since":1,"finding":{"service":"cart","severity":"major","title":"fails",
@@ -40,7 +40,7 @@ func TestIncidentsAndServices(t *testing.T) {
 		}
 	}
 	out, err := execute(t, NewIncidentsCommand(), "--url", address)
-	expect(out, `INCIDENT.*\nopen +major +1970.*\nopen,muted +minor\[1\] .*\nended .* over +2m .*\ndismissed .*\n\[1\] Not paged: Too brief\.[^\x1b]*\n$`, err == nil)
+	expect(out, `INCIDENT.*\nopen +major +1970.*\n +A release\.[^\x1b]*\nopen,muted +minor\[1\] .*\nended .* over +2m .*\n +A bug\.\ndismissed .*\n\[1\] Not paged: Too brief\.[^\x1b]*\n$`, err == nil)
 	expect(out, `\n\nfails \(major\)\n  Impact +9 requests failed\.\n  Cause +A release\..*\n  Evidence +0 % → 9 %\.\n$`, !strings.Contains(out, "past"))
 	out, err = execute(t, NewIncidentsCommand(), "--url", address, "-o", "json")
 	expect(out, `"mutedUntil": 7`, err == nil)

@@ -29,14 +29,14 @@ func (w *writer) cause() []string {
 	}
 	place := w.place()
 	switch {
-	case len(known) > 0 || w.Place != nil:
+	case len(known) > 0 || w.Place != nil || w.Down || w.Pool:
 		return append([]string{place}, known...)
 	case w.CauseUnread:
-		return []string{place, "The cause is not known, because its traces have not been read."}
+		return []string{place, "The root cause is not known, because the traces have not been read."}
 	case place == "":
 		return []string{"No cause was found."}
 	}
-	return []string{place, "No cause was found there."}
+	return []string{place, "The root cause is not known."}
 }
 
 // errorText returns the innermost error with its type. A message such as that of a KeyError says little without it.
@@ -63,18 +63,29 @@ func (w *writer) reasons() (sentences []string) {
 	return sentences
 }
 
-// place says where a finding arises, or nothing if that is not known or another sentence says it better.
+// place names what is blamed. It is empty if that is not known, or if the title or a reason has said it.
 func (w *writer) place() string {
-	hasReason := len(w.reasons()) > 0
+	// The figures of a service's own calls add nothing to the title, and do not say that it is the origin.
+	isOwn := w.Origin == findings.Own && !w.Pool && w.Only == "" && w.Place == nil
+	if fault := w.Fault(); fault != "" && !isOwn {
+		return fault
+	}
+	trouble := "The errors ${originate|originated}"
+	switch w.Kind {
+	case findings.Status:
+		trouble = "The refusals ${originate|originated}"
+	case findings.Slow, findings.Creep:
+		trouble = "The latency ${originates|originated}"
+	}
 	switch {
-	case w.Place != nil:
-		return "The " + w.Place.Kind + " " + w.Dependency + cmp.Or(w.voice.Say(w.facts.Figures), ".")
 	case w.Origin == findings.Dependency:
-		return w.say("It ${arises|arose} in $1.", w.Dependency)
-	case w.Origin == findings.Wait && !hasReason:
-		return w.say("It ${arises|arose} on the way to $1.", cmp.Or(w.Dependency, w.Service))
-	case w.Origin == findings.Own && !hasReason:
-		return w.say("It ${arises|arose} in $1 itself.", w.Service)
+		return w.say(trouble+" in $1.", w.Dependency)
+	case w.Origin == findings.Own && w.Operation != "":
+		return w.say(trouble+" in $1 ($2).", w.Service, words.OperationWords(w.Operation))
+	case w.Origin == findings.Own:
+		return w.say(trouble+" in $1.", w.Service)
+	case w.Origin == findings.Wait && len(w.reasons()) == 0:
+		return w.say(trouble+" on the way to $1.", cmp.Or(w.Dependency, w.Service))
 	}
 	return ""
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/affected"
 	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
 	"github.com/clewtrace/clew/frontend/analysis/findings/words"
 	"github.com/clewtrace/clew/internal/figure"
 	"github.com/clewtrace/clew/internal/mask"
@@ -17,9 +16,9 @@ const maxCallers = 3
 
 // impact says who was hit. It names messages and jobs only if no request of a user was harmed.
 func (w *writer) impact() []string {
-	sentences := w.harm(w.Harm, false)
-	if w.Harm != nil && len(sentences) == 0 {
-		sentences = w.harm(w.Harm.Background, true)
+	sentences := w.HarmSentences(false, w.Affected)
+	if len(sentences) == 0 {
+		sentences = w.HarmSentences(true, w.Affected)
 	}
 	if len(sentences) == 0 {
 		sentences = []string{w.uncountedHarm()}
@@ -36,40 +35,6 @@ func (w *writer) senders() string {
 	return w.say("The waiting messages ${come|came} from requests${ of 1}${, 2}.", a.Who(), a.Where())
 }
 
-// harm describes the failures and the delays of a harm, which may be nil.
-func (w *writer) harm(h *findings.Harm, isBackground bool) (sentences []string) {
-	if h == nil {
-		return nil
-	}
-	add := func(kind string, estimate float64, verb string) {
-		var hit *affected.Summary
-		if a := w.Affected; a != nil && a.Harm == kind && a.Background == isBackground {
-			hit = a.Among(w.AffectedRequests())
-		}
-		sentences = append(sentences, w.say("$1${ of 2} $3${, 4}.", about(estimate, isBackground), hit.Who(), verb, hit.Where()))
-	}
-	if h.Lost >= 1 {
-		add(affected.Lost, h.Lost, "failed")
-	}
-	if delay := h.Waited / max(h.Delayed, 1); h.Delayed >= 1 && delay >= changes.MinDelay {
-		add(affected.Delayed, h.Delayed, "took "+words.RoughDuration(delay)+" longer")
-	}
-	return sentences
-}
-
-func about(estimate float64, isBackground bool) string {
-	one := "request"
-	many := "requests"
-	if isBackground {
-		one = "message or job"
-		many = "messages or jobs"
-	}
-	if estimate < 1.5 {
-		return "1 " + one
-	}
-	return "About " + figure.Rounded(estimate, 2) + " " + many
-}
-
 // uncountedHarm is the impact of a finding without failed or delayed requests.
 func (w *writer) uncountedHarm() string {
 	switch {
@@ -78,15 +43,15 @@ func (w *writer) uncountedHarm() string {
 	case w.Kind == findings.Lag:
 		return w.say("Messages for $1 ${wait|waited up to} $2.", w.Service, words.RoughDuration(w.Now))
 	case w.missingCalls() >= 2:
-		return w.say("About $1 of the usual calls${ to 2} ${are|were} missing.", figure.Rounded(w.missingCalls(), 2), mask.Text(w.Operation))
+		return w.say("About $1 expected calls${ to 2} ${are|were} missing.", figure.Rounded(w.missingCalls(), 2), mask.Text(w.Operation))
 	case w.Kind == findings.Silent:
-		return w.say("Its usual work ${does|did} not show.")
+		return w.say("It ${shows|showed} none of its usual work.")
 	case w.Kind == findings.Slow && w.Provisional:
-		return w.say("Requests${ of 1} ${are|were} slow${, 2}.", w.Affected.Who(), w.Affected.Where())
+		return w.say("Requests ${are|were} slow${ for 1}${, 2}.", w.Affected.Who(), w.Affected.Where())
 	case w.Harm != nil:
-		return "No request is known to have failed or waited because of it."
+		return "No impact on requests was found."
 	}
-	return "It is not known which requests it affects."
+	return "The impact is not known."
 }
 
 // missingCalls estimates how many calls a silence or a fall of traffic has cost so far.

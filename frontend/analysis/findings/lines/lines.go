@@ -4,6 +4,7 @@
 package lines
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,6 +41,19 @@ func line(sentences []string) string {
 // say fills a wording with the gaps of words.Wordings, in the tense of the finding.
 func (w *writer) say(wording string, values ...string) string {
 	return w.voice.Fill(wording, values...)
+}
+
+// evidence says which figure has changed, and what else was seen.
+func (w *writer) evidence() []string {
+	sentences := []string{cmp.Or(w.Figure(), "Its figures are not available.")}
+	if w.EstimatedFrom > 0 {
+		sentences = append(sentences, "Estimated from "+figure.Count(w.EstimatedFrom)+" of the spans.")
+	}
+	if w.facts.IsProrated {
+		sentences = append(sentences, "The counts are estimated from those of its whole time.")
+	}
+	seen := w.sentencesOfCause(true)
+	return append(sentences, seen[:min(len(seen), 1)]...)
 }
 
 // observations are the kinds of Facts.Cause that tell what else was seen, and not why it happens.
@@ -82,13 +96,6 @@ func listOf(names []string, most int) string {
 	}
 	last := len(names) - 1
 	return strings.Join(names[:last], ", ") + " and " + names[last]
-}
-
-func counted(n int64, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return figure.Count(n) + " " + thing + "s"
 }
 
 func capitalized(sentence string) string { return strings.ToUpper(sentence[:1]) + sentence[1:] }

@@ -19,15 +19,15 @@ func failing() *findings.Finding {
 	return &findings.Finding{
 		Kind: findings.Errors, Service: "cart", Operation: "AddItem", Origin: findings.Own, Summary: "Prose.",
 		Measure: "errors", Now: 0.3, Calls: 89, Since: 10 * minute, Baseline: &findings.Interval{}, Harm: &findings.Harm{Lost: 26},
-		Facts: &findings.Facts{Figures: fact("noFigures")},
+		Facts: &findings.Facts{},
 	}
 }
 
 func TestLines(t *testing.T) {
 	const (
 		lost     = "About 26 requests failed."
-		ownFault = "It arises in cart itself. No cause was found there."
-		share    = "Errors of cart (AddItem): 0 % → 30 %, in 89 calls."
+		ownFault = "The errors originate in cart (AddItem). The root cause is not known."
+		share    = "Error rate of cart (AddItem): 0 % → 30 % on average, in 89 calls."
 	)
 	version := []findings.Cause{{Attribute: "resource.service.version", Value: "1.13.0", Affected: 1, Others: 0.28, Minutes: 30}}
 	for name, c := range map[string]struct {
@@ -43,21 +43,21 @@ func TestLines(t *testing.T) {
 				f.Affected = &affected.Summary{Harm: affected.Lost, Attribute: "user.id", Customers: 9, AllEndpoints: true}
 				f.Affected.Endpoints = []affected.Endpoint{{Service: "web", Operation: "POST /cart/items", Share: 1}}
 			},
-			"About 26 requests of 9 users failed, all POST /cart/items. Affected callers: web and edge.",
-			"It arises in cart itself. All failed calls are on version 1.13.0. The error is “no such currency”.", share,
+			"About 26 requests failed for 9 users, all on POST /cart/items. Affected callers: web and edge.",
+			"The errors originate in cart (AddItem). All failed calls are on version 1.13.0. The error is “no such currency”.", share,
 		},
 		"it has ended": {
 			func(f *findings.Finding) {
 				f.Causes = []findings.Cause{{Attribute: "span.customer.id", Value: "c-7", Affected: 0.8}}
 				f.Until = 20 * minute
 			},
-			lost, "It arose in cart itself. 80 % of the failed calls had customer.id c-7.", share,
+			lost, "The errors originated in cart (AddItem). 80 % of the failed calls had customer.id c-7.", share,
 		},
 		"several customers": {
 			func(f *findings.Finding) {
 				f.Causes = []findings.Cause{{Attribute: "span.customer.id", Value: "3 customers", Customers: 3, Affected: 1}}
 			},
-			lost, "It arises in cart itself. All failed calls are those of 3 customers.", share,
+			lost, "The errors originate in cart (AddItem). All failed calls are those of 3 customers.", share,
 		},
 		"two causes, and the type of the exception": {
 			func(f *findings.Finding) {
@@ -66,7 +66,7 @@ func TestLines(t *testing.T) {
 				f.Message = "'gold'"
 				f.Facts.Exception = "KeyError"
 			},
-			lost, "It arises in cart itself. All failed calls are on version 1.13.0. All failed calls have customer.id c-7. " +
+			lost, "The errors originate in cart (AddItem). All failed calls are on version 1.13.0. All failed calls have customer.id c-7. " +
 				"The error is “KeyError: 'gold'”.", share,
 		},
 		"no more users than requests": {
@@ -74,14 +74,27 @@ func TestLines(t *testing.T) {
 				f.Harm.Lost = 134
 				f.Affected = &affected.Summary{Harm: affected.Lost, Attribute: "user.id", Customers: 134}
 			},
-			"About 130 requests of about 130 users failed.", ownFault, share,
+			"About 130 requests failed for about 130 users.", ownFault, share,
+		},
+		"some are refused": {
+			func(f *findings.Finding) { f.Harm.Refused = 6 },
+			"About 20 requests failed and 6 requests were refused or cancelled.", ownFault, share,
+		},
+		"the title has what users lose": {
+			func(f *findings.Finding) {
+				f.Origin = findings.Wait
+				f.Facts.Title = findings.Clause{fact("shareOfRequests", "30 %", "web"), fact("fail")}
+				f.Facts.Fault = findings.Clause{fact("down", "pay")}
+				f.Message = "refused"
+			},
+			lost, "pay is down. The error is “refused”.", share,
 		},
 		"a small share": {
 			func(f *findings.Finding) {
 				f.Before = 0.0024
 				f.Now = 0.041
 			},
-			lost, ownFault, "Errors of cart (AddItem): 0.24 % → 4.1 %, in 89 calls.",
+			lost, ownFault, "Error rate of cart (AddItem): 0.24 % → 4.1 % on average, in 89 calls.",
 		},
 		"traces were not read": {
 			func(f *findings.Finding) {
@@ -89,7 +102,7 @@ func TestLines(t *testing.T) {
 				f.Origin = ""
 				f.Harm = nil
 			},
-			"It is not known which requests it affects.", "The cause is not known, because its traces have not been read.", share,
+			"The impact is not known.", "The root cause is not known, because the traces have not been read.", share,
 		},
 		"an entry without a baseline": {
 			func(f *findings.Finding) {
@@ -98,7 +111,7 @@ func TestLines(t *testing.T) {
 				f.Baseline = nil
 				f.Facts.Measured = "web (GET /)"
 			},
-			lost, "No cause was found.", "Errors of web (GET /): 30 %, in 89 calls.",
+			lost, "No cause was found.", "Error rate of web (GET /): 30 % on average, in 89 calls.",
 		},
 		"a slow database": {
 			func(f *findings.Finding) {
@@ -114,7 +127,7 @@ func TestLines(t *testing.T) {
 				f.Causes = []findings.Cause{{Attribute: "name", Value: "SELECT", Affected: 1}}
 			},
 			"1 request failed. About 160 requests took 1.4 s longer. Affected callers: cart.",
-			"It arises in pg. Nearly all of the additional slow calls run “SELECT ?”.",
+			"The latency originates in pg. Nearly all of the additional slow calls run “SELECT ?”.",
 			"p95 of calls from cart to pg: 4 ms → 1.5 s, in 89 calls. Calls are cancelled after a timeout, for example after 1.5 s.",
 		},
 		"a silence": {
@@ -123,7 +136,7 @@ func TestLines(t *testing.T) {
 				f.Facts.Cause = []findings.Fact{fact("jobAbsent")}
 				f.Affected = &affected.Summary{Harm: "queued", Customers: 7, Endpoints: []affected.Endpoint{{Operation: "POST /a", Share: 1}}}
 			},
-			"About 120 of the usual calls were missing. The waiting messages came from requests of 7 customers, all POST /a in a sample.",
+			"About 120 expected calls were missing. The waiting messages came from requests of 7 customers, mostly on POST /a.",
 			"Either the job does not run, or its spans are lost.",
 			"Traffic of mail: 30 calls a minute → none.",
 		},
@@ -142,13 +155,13 @@ func TestLines(t *testing.T) {
 					"At the same time, web got no calls.",
 				}
 			},
-			lost, "cart seems to stall.", share,
+			lost, "The errors originate in cart (AddItem). cart seems to stall.", share,
 		},
 		"a proxy refuses": {
 			func(f *findings.Finding) {
 				f.Facts.Cause = []findings.Fact{fact("inProxy", "cart"), fact("responseFlags", "it is full")}
 			},
-			lost, "It shows in the proxy of cart, and not in the spans of the application.", share + " The response flags say that it is full.",
+			lost, "The errors originate in cart (AddItem). It shows in the proxy of cart, and not in the spans of the application.", share + " The response flags say that it is full.",
 		},
 		"only jobs are harmed": {
 			func(f *findings.Finding) { f.Harm = &findings.Harm{Background: &findings.Harm{Lost: 123}} },
@@ -156,7 +169,7 @@ func TestLines(t *testing.T) {
 		},
 		"details are hidden": {
 			func(f *findings.Finding) { *f = findings.Finding{Kind: findings.Errors, Service: "cart"} },
-			"It is not known which requests it affects.", "Its details are not available.", "Its figures are not available.",
+			"The impact is not known.", "Its details are not available.", "Its figures are not available.",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -26,14 +26,10 @@ var Wordings = map[string]string{
 	// Titles, and their parts.
 	"asIs":                "$1",
 	"inOperation":         " in $1",
-	"aboveAll":            ", above all $1",
-	"and":                 "; ",
-	"noCause":             "; no cause found",
-	"drainsPool":          ", so $1 ${waits|waited} for its pool of connections",
 	"environmentEnded":    "The environment $1 ended",
 	"noEnvironmentSilent": "All services without an environment ${are|were} silent",
 	"allSilent":           "All services${ of 1} ${are|were} silent",
-	"versionFails":        "$1 ${fails|failed} in version $2: ",
+	"versionFails":        "$1 ${fails|failed} in version $2", // only stored incidents have it
 	"failsInVersion":      "$1 ${fails|failed} in version $2",
 	"allCallsFail":        "$1 of all calls from $2 to $3 ${fail|failed}",
 	"allConnectionsFail":  "$1 of all attempts to get a connection from $2 to $3 ${fail|failed}",
@@ -42,7 +38,7 @@ var Wordings = map[string]string{
 	"connectionsFail":     "$1 of the attempts to get a connection${ from 2} to $3 ${fail|failed}",
 	"connectionsSlow":     "Getting a connection${ from 1} to $2 ${takes|took} longer",
 	"runsFail":            "$1 ${fails|failed} run after run",
-	"down":                "$1 ${is|was} down: ",
+	"down":                "$1 ${is|was} down",
 	"shareOfCalls":        "$1 of the calls${ from 2} to $3",
 	"shareOfSpans":        "$1 of the $2",
 	"shareOfRequests":     "$1 of the requests to $2",
@@ -51,14 +47,14 @@ var Wordings = map[string]string{
 	"onTheWay":            " on the way to $1",
 	"fail":                " ${fail|failed}",
 	"hang":                " ${hang|hung}",
-	"becauseOf":           " because of $1",
 	"getStatus":           " ${get|got} status $1",
 	"refused":             " ${are|were} refused",
 	"refusedWith":         " ${are|were} refused (status $1)",
 	"refusedOrCancelled":  " ${are|were} refused or cancelled",
 	"areSlow":             " ${are|were} slow (p95 $1)",
-	"otherCallers":        " (also for $1)",
+	"takeLonger":          " ${take|took} $1 longer",
 	"takeOver":            " ${take|took} over $1",
+	"originate":           "The errors ${originate|originated} in $1",
 	"notRun":              "$1 ${has|did} not run",
 	"takesNothing":        "$1 ${takes|took} nothing from the queue ${q2}",
 	"noCalls":             "$1 ${gets|got} no calls",
@@ -74,27 +70,18 @@ var Wordings = map[string]string{
 	"creeps":              "$1 ${has|had} gradually become $2 slower${ at the 3}${ for 4}",
 
 	// Nodes and zones.
-	"placeFails":   "Requests to $1 services ${fail|failed} because of $2 $3${ of cluster 4}",
+	"placeFails":   "Requests to $1 services ${fail|failed}",
+	"placeSlow":    "Requests to $1 services ${are|were} slow",
+	"placeDown":    "Requests to $1 services ${fail|failed}", // only stored incidents have it
+	"inCluster":    "It ${is|was} in the cluster $1.",
+	"failThere":    " ${is|was} at fault: $1 of the calls there ${fail|failed}, and $2 elsewhere.",
+	"slowThere":    " ${is|was} at fault: $1 of the calls there ${are|were} slow, and $2 elsewhere.",
+	"placeSilent":  " ${is|was} down: its pods ${send|sent} no spans, and calls to their services ${get|got} no answer.",
 	"slowAtOnce":   "$1 services ${are|were} slow at the same moment",
 	"machineStall": "Calls in $1 slowed down within the same seconds, so a machine that they share seems to have stalled.",
-	"placeSlow":    "Requests to $1 services ${are|were} slow because of $2 $3${ of cluster 4}",
-	"placeDown":    "Requests to $1 services ${fail|failed} because $2 $3${ of cluster 4} ${is|was} down",
-	"failThere":    ": $1 of the calls there ${fail|failed}, and $2 elsewhere.",
-	"slowThere":    ": $1 of the calls there ${are|were} slow, and $2 elsewhere.",
-	"placeSilent":  ": its pods ${send|sent} no spans, and calls to their services ${get|got} no answer.",
 
-	// Figures, and other evidence.
-	"noFigures":      ".",
-	"ofRuns":         ": $1 of $2 runs failed; $3 $4.",
-	"ofCalls":        ", of $1 $2; $3 $4.",
-	"ofEntry":        ", of $1; before it was $2.",
-	"ofNewEntry":     ", of $1; there is no healthy time to compare with.",
-	"rateBefore":     "; before there were $1.",
-	"rateExpected":   "; at least $1 were expected.",
-	"rates":          ": $1, and before there were $2.",
-	"shortestWait":   ": that ${is|was} the shortest wait among its messages.",
-	"perRequest":     ": $1 calls, and before it was $2.",
-	"durations":      ": the $1 of $2 $3 ${is|was} $4, and $5 $6.",
+	// Evidence.
+	"milder":         "It was milder just before, so it is compared with the normal time before that.",
 	"sampled":        "The traffic is sampled, so these are estimates from $1 stored spans.",
 	"operations":     "It shows in $1 operations, most clearly in $2.",
 	"manyOperations": "It shows in at least $1 operations, most clearly in $2.",
@@ -110,6 +97,7 @@ var Wordings = map[string]string{
 	"notQueries":      "The queries to $1 do not explain it: the pool may be too small, or $2 may hold its connections too long.",
 	"notAnswers":      "The answers of $1 do not explain it: the pool may be too small, or $2 may hold its connections too long.",
 	"fromPool":        "They take a connection from the pool of $1: either all are in use, or it has trouble opening new ones.",
+	"poolDrained":     "As a result, $1 ${waits|waited} for its pool of connections.",
 	"temporary":       "It counts as temporary, and other environments still ${send|sent} spans.",
 	"othersSend":      "Other environments still ${send|sent} spans, so look at this one and at its collector.",
 	"probesAnswered":  "Probes ${are|were} still answered, so look at the network path of the requests.",
@@ -122,7 +110,7 @@ var Wordings = map[string]string{
 	"newOperation":    "Most of the $1 calls ${have|had} the operation $2, which had no calls before.",
 	"responseFlags":   "The response flags say that $1.",
 	"probesFail":      "The probes of $1 ${keep|kept} failing.",
-	"graphQL":         "The GraphQL operations that ${fail|failed} include $1.", // only stored incidents have it
+	"graphQL":         "The GraphQL operations that ${fail|failed} include $1.",
 	"timeout":         "Calls ${are|were} cancelled after a timeout, for example after $1.",
 	"silentToo":       "Within minutes, $1 fell silent too.",
 	"stoppedInTurn":   "They stopped one after another, within $1.",
@@ -159,12 +147,8 @@ type Voice struct {
 // Say joins the wordings of some facts.
 func (v Voice) Say(facts ...Fact) string {
 	var b strings.Builder
-	for i, f := range facts {
-		wording := Wordings[f.Kind]
-		if i > 0 && facts[i-1].Kind == "and" {
-			wording = withinSentence(wording)
-		}
-		b.WriteString(v.Fill(wording, f.Values...))
+	for _, f := range facts {
+		b.WriteString(v.Fill(Wordings[f.Kind], f.Values...))
 	}
 	return b.String()
 }
@@ -172,14 +156,6 @@ func (v Voice) Say(facts ...Fact) string {
 // Fill puts values into the gaps of a wording.
 func (v Voice) Fill(wording string, values ...string) string {
 	return os.Expand(wording, func(gap string) string { return v.fill(gap, values) })
-}
-
-// withinSentence returns a wording without its first capital. Its gaps are not filled yet, so names keep theirs.
-func withinSentence(wording string) string {
-	if wording == "" {
-		return ""
-	}
-	return strings.ToLower(wording[:1]) + wording[1:]
 }
 
 // Sentences returns one for each fact.

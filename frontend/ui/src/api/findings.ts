@@ -5,7 +5,6 @@ import { getJSON, type Answer } from './http';
 export type Cause = api.DifferencesCause;
 export type SpanRef = api.FindingsExample;
 export type Harm = api.FindingsHarm;
-export type Counts = api.FindingsCounts;
 export type Findings = api.FindingsResponse;
 
 /** Fetches the findings. Without causes, the server reads no spans and responds quickly. */

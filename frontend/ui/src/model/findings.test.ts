@@ -14,8 +14,8 @@ test('a name neither turns nor fills a title', () => {
 });
 
 test('failed requests are rounded as the server rounds them, and none are no figure', () => {
-  const harms = [undefined, { lost: 0 }, { lost: 1 }, { lost: 26 }, { lost: 1527 }];
-  assert.deepEqual(harms.map((harm) => failedRequests({ harm } as Finding)), ['', '', '1', 'about 26', 'about 1\u2009500']);
+  const harms = [undefined, { lost: 0 }, { lost: 1 }, { lost: 26 }, { lost: 1527 }, { lost: 90, refused: 90 }];
+  assert.deepEqual(harms.map((harm) => failedRequests({ harm } as Finding)), ['', '', '1', 'about 26', 'about 1\u2009500', '']);
 });
 
 test('ended incidents take no room from open ones', () => {

@@ -25,8 +25,8 @@ export function aboutWords(requests: number): string {
   return requests < 1.5 ? '1' : `about ${groupDigits(Math.round(Number(requests.toPrecision(2))))}`;
 }
 
-/** The requests that an incident has made fail. It is empty if there are none, or they are not known. */
-export const failedRequests = (f: Finding): string => aboutWords(f.harm?.lost ?? 0);
+/** The requests that an incident has made fail, without the refused ones. It is empty if there are none, or they are not known. */
+export const failedRequests = (f: Finding): string => aboutWords((f.harm?.lost ?? 0) - (f.harm?.refused ?? 0));
 
 /** A service without a serviceNamespace stands for all of its name. */
 export const isSameService = (a: ServiceID, b: ServiceID): boolean =>

@@ -2046,7 +2046,7 @@ export interface components {
             baseline?: components["schemas"]["FindingsInterval"];
             /**
              * Format: double
-             * @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a gradual slowdown, `now` and `calls` cover the last fifth of the period.
+             * @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. `now` and `calls` cover the whole incident, or the last fifth of a gradual slowdown.
              */
             before: number;
             /**
@@ -2057,7 +2057,7 @@ export interface components {
             /** @description `causeUnread` is set if the traces that may show its cause were not asked for, or could not be read. */
             causeUnread?: boolean;
             causes: components["schemas"]["DifferencesCause"][];
-            /** @description `counted` is only set for one incident, on request. If its fault has returned, it covers only the latest return. */
+            /** @description `counted` is only set for one incident, on request, and is no measure of its impact. If its fault has returned, it covers only the latest return. */
             counted?: components["schemas"]["FindingsCounts"];
             /** @description `operation` is empty if several operations are affected, or if the incident is about the service's calls to `dependency`. It is `<other>` for the rare operations of a service that has too many. */
             dependency: string;
@@ -2088,7 +2088,7 @@ export interface components {
             laterFlags?: components["schemas"]["DifferencesFlagChange"][];
             /** @description `lines` are only set in answers. */
             lines?: components["schemas"]["FindingsLines"];
-            /** @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a gradual slowdown, `now` and `calls` cover the last fifth of the period. */
+            /** @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. `now` and `calls` cover the whole incident, or the last fifth of a gradual slowdown. */
             measure: string;
             /** @description `message` is the most common error message of the failed calls. */
             message?: string;
@@ -2098,7 +2098,7 @@ export interface components {
             normal?: components["schemas"]["FindingsExample"];
             /**
              * Format: double
-             * @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a gradual slowdown, `now` and `calls` cover the last fifth of the period.
+             * @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. `now` and `calls` cover the whole incident, or the last fifth of a gradual slowdown.
              */
             now: number;
             /** @description `only` is set if the change is too small to show in the whole operation. It is the condition for the version, region or pod that `now` and `calls` cover. */
@@ -2123,7 +2123,7 @@ export interface components {
             rootCause?: string;
             /** @description `query` is the TraceQL for all calls that the incident covers. `selection` is the TraceQL for the affected calls among them. If no attribute has the name of a dependency as its value, they find its calls only in an incident that has causes and examples. */
             selection: string;
-            /** @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a gradual slowdown, `now` and `calls` cover the last fifth of the period. */
+            /** @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. `now` and `calls` cover the whole incident, or the last fifth of a gradual slowdown. */
             series: components["schemas"]["FindingsSeries"];
             /** @description `service` and `dependency` say where the problem is. The blame is on `dependency` if there is one, and `service` is then its caller. If several callers wait for one callee, `service` is the callee. */
             service: string;
@@ -2144,6 +2144,7 @@ export interface components {
             /** @description `suffering` lists the services that are slower or fail only because of this incident, most affected first. */
             suffering: string[];
             summary: string;
+            /** @description `title` says in one clause what users lose in the latest minutes, or lost in all once the incident has ended. Show `lines`.Cause with it. */
             title: string;
             /** @description `unexplained` is set if requests are harmed, and no cause was found. `service` is then the one that they enter. */
             unexplained?: boolean;
@@ -2157,23 +2158,28 @@ export interface components {
             /** @description `whyMinor` says why a minor incident wakes nobody. */
             whyMinor?: components["schemas"]["FindingsWhyMinor"];
         };
-        /** @description `FindingsHarm` is what an incident has cost in its time at the entry points, which are the root spans of traces. The numbers are estimates, and count only what exceeds the baseline. */
+        /** @description `FindingsHarm` is what an incident has cost in its time at the entry points, which are the root spans of traces. The numbers count only what exceeds the baseline. */
         FindingsHarm: {
             /** @description `background` has the same for messages and runs of jobs, for which no user waits. Only the impact of an incident has it. Any other includes them in its own numbers. */
             background?: components["schemas"]["FindingsHarm"];
             /**
              * Format: double
-             * @description `lost` counts the requests that failed, and `delayed` those that were slow. `waited` is the sum of their delays in seconds.
+             * @description `delayed` counts the requests that were slow. `waited` is the sum of their delays in seconds.
              */
             delayed: number;
             /**
              * Format: double
-             * @description `lost` counts the requests that failed, and `delayed` those that were slow. `waited` is the sum of their delays in seconds.
+             * @description `lost` counts the requests that users did not get served. `refused` is the part of those that were refused or cancelled, and the others have failed. Refusals on top of the usual requests, such as a scanner's, are in neither.
              */
             lost: number;
             /**
              * Format: double
-             * @description `lost` counts the requests that failed, and `delayed` those that were slow. `waited` is the sum of their delays in seconds.
+             * @description `lost` counts the requests that users did not get served. `refused` is the part of those that were refused or cancelled, and the others have failed. Refusals on top of the usual requests, such as a scanner's, are in neither.
+             */
+            refused?: number;
+            /**
+             * Format: double
+             * @description `delayed` counts the requests that were slow. `waited` is the sum of their delays in seconds.
              */
             waited: number;
         };
@@ -2231,7 +2237,7 @@ export interface components {
         FindingsResponse: {
             /** @description `elsewhere` has up to 20 of those that are ongoing. They say what is to blame for the neighbours of the selected services. */
             elsewhere?: components["schemas"]["FindingsFinding"][];
-            /** @description `findings` is empty if nothing is wrong. It has at most 20 entries, and one for each time that a problem occurred. An incident that goes on after the end of the range is ongoing, with its impact up to then. */
+            /** @description `findings` is empty if nothing is wrong. It has at most 20 incidents, the most urgent first, and muted ones last. An incident that goes on after the end of the range is ongoing, with its impact up to then. */
             findings: components["schemas"]["FindingsFinding"][];
             /**
              * Format: int64

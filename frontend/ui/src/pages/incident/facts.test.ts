@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Incident } from '../../model/answers';
-import { caveatsOf, factsOf, tallyOf } from './facts';
+import { caveatsOf, factsOf } from './facts';
 import { momentsOf } from './timeline';
 
 const at = (minute: number): number => Date.UTC(2026, 2, 4, 3, minute);
@@ -22,33 +22,23 @@ test('an incident without a cause, a code or a baseline claims none', () => {
   assert.ok(names({ statusCode: '401', baseline: { start: 1, end: 2 } }).includes('Share of the status before'));
 });
 
-const harmFacts = (harm: object, counts?: object) =>
-  factsOf({ ...incident, finding: { ...incident.finding, kind: 'errors', measure: 'errors', harm } } as Incident, { counts, until: at(20) }).filter((fact) => /^(Failed|Slow)/.test(fact.name));
+const harmFacts = (harm: object, more = {}) =>
+  factsOf({ ...incident, finding: { ...incident.finding, kind: 'errors', measure: 'errors', harm, ...more } } as Incident).filter((fact) => /^(Failed|Refused|Slow)/.test(fact.name));
 
-test('the numbers begin with the figure of the impact, and none is 0', () => {
-  const harms = (harm: object, counts?: object): string[] => harmFacts(harm, counts).map((fact) => `${fact.name} ${fact.value}`);
+test('the numbers are those of the impact, none is 0, and refusals are no failures', () => {
+  const harms = (harm: object): string[] => harmFacts(harm, { counted: { lost: 20 } }).map((fact) => `${fact.name} ${fact.value}`);
   assert.deepEqual(harms({ lost: 1527 }), ['Failed requests about 1\u2009500']);
-  assert.deepEqual(harms({ lost: 1527 }, { lost: 1480 }), ['Failed requests 1\u2009480']);
-  assert.deepEqual(harms({ lost: 0.2 }, { lost: 0, delayed: 0 }), []);
-  for (const lost of [20, 55, 90]) assert.deepEqual(harms({ lost: 60 }, { lost }), ['Failed requests about 60', `Failed requests found in traces ${lost}`]);
-  assert.deepEqual(harms({ lost: 5, delayed: 8 }, { delayed: 8, background: { delayed: 1 } }), [
-    'Failed requests about 5', 'Slow requests 8', 'Slow messages and jobs found in traces 1',
+  assert.deepEqual(harms({ lost: 0.2 }), []);
+  assert.deepEqual(harms({ lost: 60, refused: 45, background: { delayed: 1 } }), [
+    'Failed requests about 15', 'Refused or cancelled requests about 45', 'Slow messages and jobs 1',
   ]);
 });
 
-test('an older count follows the impact, and says which time it covers', () => {
-  const finding = { ...incident.finding, kind: 'errors', measure: 'errors', harm: { lost: 60 } };
-  const ongoing = { ...incident, until: undefined, seen: at(10), finding } as Incident;
-  const earlier = { ...ongoing, seen: at(6), finding: { ...finding, harm: { lost: 20 }, counted: { lost: 20 } } } as Incident;
-  const failed = factsOf(ongoing, tallyOf(ongoing, earlier)).filter((fact) => fact.name.startsWith('Failed'));
-  assert.deepEqual(failed.map((fact) => `${fact.name}: ${fact.value}`), ['Failed requests: about 60', 'Failed requests found in traces of its first 6 min: 20']);
-  assert.equal(tallyOf(incident, earlier), undefined);
-});
-
-test('a counted harm leads to its requests, and an estimate to none', () => {
-  const doors = harmFacts({ lost: 5 }, { lost: 9, background: { delayed: 2 } }).map((fact) => fact.counted?.of.only);
+test('a harm leads to its requests, unless they are sampled', () => {
+  const doors = (more = {}) => harmFacts({ lost: 5, background: { delayed: 2 } }, more).map((fact) => fact.counted?.of.only);
   const only = { incident: 'a', tenant: undefined };
-  assert.deepEqual(doors, [undefined, { ...only, harm: 'lost' }, { ...only, background: 'true', harm: 'delayed' }]);
+  assert.deepEqual(doors(), [{ ...only, harm: 'lost' }, { ...only, background: 'true', harm: 'delayed' }]);
+  assert.deepEqual(doors({ estimatedFrom: 3 }), [undefined, undefined]);
 });
 
 test('the calls are a link only if all calls of the query were counted', () => {
@@ -62,7 +52,7 @@ test('the calls are a link only if all calls of the query were counted', () => {
 test('the page says that a problem returned, and links no number that covers another time', () => {
   const finding = { ...incident.finding, kind: 'errors', measure: 'errors', since: at(0), query: '{ }', harm: { lost: 10 } };
   const returned = { ...incident, returned: at(14), finding } as Incident;
-  assert.deepEqual(factsOf(returned, { counts: { lost: 9 }, until: at(20) }).filter((fact) => fact.counted), []);
+  assert.deepEqual(factsOf(returned).filter((fact) => fact.counted), []);
   assert.equal(factsOf(returned).find((fact) => fact.name.startsWith('Failed requests'))?.value, 'about 10');
   assert.match(caveatsOf(returned).join(), /returned/);
   assert.equal(momentsOf(returned, [], [], at(60)).find((m) => m.what.includes('returned'))?.at, at(14));

@@ -1,5 +1,5 @@
 // What the page and its Markdown say about an incident.
-import type { Counts, Harm } from '../../api/findings';
+import type { Harm } from '../../api/findings';
 import { lengthWords } from '../../model/alerts';
 import type { Finding, Incident } from '../../model/answers';
 import type { CountedSpans } from '../../model/counted';
@@ -26,37 +26,24 @@ export const scopeOf = (i: Incident): Record<string, string> => ({ environment: 
 
 const count = (n: number): string => groupDigits(Math.round(n));
 
-/** The exact counts of an incident up to a time. */
-export interface Tally {
-  counts?: Counts;
-  until: number;
-}
-
-/** Returns the counts in a second answer about an incident, unless that has another end. */
-export const tallyOf = (i: Incident, counted?: Incident): Tally | undefined =>
-  (counted?.finding.counted && endOf(counted) === endOf(i) ? { counts: counted.finding.counted, until: endOf(i) ?? counted.seen } : undefined);
-
-/** The estimate is that of the impact, in the same words. A count stands in for it only if the two round alike. Any other
- * count follows it: that includes the calls that go wrong anyway, and misses small delays. */
-function harmFacts(what: string, { only, time }: CountedSpans, when: string, harm?: Harm, counted?: Counts): Fact[] {
-  const facts = (kind: 'lost' | 'delayed'): Fact[] => {
-    const name = `${kind === 'lost' ? 'Failed' : 'Slow'} ${what}`;
-    const estimate = aboutWords(harm?.[kind] ?? 0);
-    const exact = counted?.[kind];
-    const estimated = estimate ? [{ name, value: estimate }] : [];
-    if (!exact) return estimated;
-    const of = { only: { ...only, harm: kind }, what: `${name.toLowerCase()} of the incident`, time };
-    const found = { name, value: count(exact), counted: { n: exact, of } };
-    return aboutWords(exact) === estimate ? [found] : [...estimated, { ...found, name: `${name} found in traces${when}` }];
+/** The numbers of the impact, rounded as there. With spans, they lead to the requests that traces show. */
+function harmFacts(what: string, harm?: Harm, spans?: CountedSpans): Fact[] {
+  const fact = (adjective: string, n: number, kind?: 'lost' | 'delayed'): Fact[] => {
+    const name = `${adjective} ${what}`;
+    const of = spans && kind && { ...spans, only: { ...spans.only, harm: kind }, what: `${name.toLowerCase()} of the incident`, about: true };
+    return n >= 1 ? [{ name, value: aboutWords(n), counted: of && { n, of } }] : [];
   };
-  const waited = harm?.waited ? [{ name: `Total delay of ${what} (estimate)`, value: formatSeconds(harm.waited) }] : [];
-  return [...facts('lost'), ...facts('delayed'), ...waited];
+  const { lost = 0, refused = 0, delayed = 0, waited = 0 } = harm ?? {};
+  return [
+    ...fact('Failed', lost - refused, refused ? undefined : 'lost'), ...fact('Refused or cancelled', refused, refused < lost ? undefined : 'lost'),
+    ...fact('Slow', delayed, 'delayed'), ...(waited ? [{ name: `Total delay of ${what} (estimate)`, value: formatSeconds(waited) }] : []),
+  ];
 }
 
-/** Reports whether the finding adds up the times before and after a pause. Its exact counts cover only the return. */
+/** Reports whether the finding adds up the times before and after a pause. Its traces are only listed for the return. */
 const includesPause = (i: Incident): boolean => (i.returned ?? 0) > i.finding.since;
 
-export function factsOf(i: Incident, tally?: Tally): Fact[] {
+export function factsOf(i: Incident): Fact[] {
   const f = i.finding;
   const measure = f.statusCode ? 'Share of the status' : wordsOf(f).measure;
   const figure = (v: number): string => formatFigure(f.measure, v, Math.max(f.before, f.now));
@@ -68,10 +55,7 @@ export function factsOf(i: Incident, tally?: Tally): Fact[] {
   const only = { incident: i.id, tenant: i.tenant };
   // A creep counts only its latest calls, and `only` one version, region or pod. The query would find more, as it would in a pause.
   const countsAll = f.kind !== 'creep' && !f.only && !includesPause(i);
-  const counted = includesPause(i) ? undefined : tally?.counts;
-  const countedTime = { ...time, end: tally?.until ?? time.end };
-  // The server shares the count of an ongoing incident for minutes, in which its impact grows.
-  const when = !end && i.seen - countedTime.end > 60e3 ? ` of its first ${lengthWords(countedTime.end - i.since)}` : '';
+  const harmed = (more = {}): CountedSpans | undefined => (includesPause(i) || f.estimatedFrom ? undefined : { only: { ...only, ...more }, time });
   const calls = f.query && countsAll ? { n: f.calls, of: { q: f.query, what: 'calls of the incident', about: !f.until, time } } : undefined;
   return [
     ...named(f.place ? 'Measured in' : f.dependency ? 'Caller' : f.unexplained ? 'Entry service' : 'Service', isOfAllServices(f) ? '' : f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
@@ -82,8 +66,8 @@ export function factsOf(i: Incident, tally?: Tally): Fact[] {
     ...(hasBefore(f) ? [{ name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: figure(f.before) }] : []),
     { name: `${measure} during it`, value: figure(f.now) },
     ...(f.calls !== 0 ? [{ name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls }] : []),
-    ...harmFacts('requests', { only, time: countedTime }, when, f.harm, counted),
-    ...harmFacts('messages and jobs', { only: { ...only, background: 'true' }, time: countedTime }, when, f.harm?.background, counted?.background),
+    ...harmFacts('requests', f.harm, harmed()),
+    ...harmFacts('messages and jobs', f.harm?.background, harmed({ background: 'true' })),
     ...named(affectedWords(f), affectedCallers(f).join(', ')).map((fact) => ({ ...fact, callers: true })),
   ];
 }

@@ -1,4 +1,3 @@
-import { useState } from 'preact/hooks';
 import { getRules } from '../../api/alerts';
 import { getIncidents } from '../../api/incidents';
 import { warningsOf } from '../../api/lacks';
@@ -28,8 +27,8 @@ import { endOf } from '../../model/incidents';
 import { incidentConditions } from '../../model/mutes';
 import { MuteButton } from '../alerts/mute';
 import { Customers } from './customers';
-import { Difference, useDifference, versionOf } from './difference';
-import { caveatsOf, factsOf, quotesOf, scopeOf, tallyOf, type Fact } from './facts';
+import { Difference, useDifference } from './difference';
+import { caveatsOf, factsOf, quotesOf, scopeOf, type Fact } from './facts';
 import { markdownOf } from './markdown';
 import { ReviewButtons } from './review';
 import { deploymentsOf, momentsOf, surroundings } from './timeline';
@@ -75,27 +74,12 @@ function useTimeline(i: Incident, now: number) {
   return { marks, moments: momentsOf(i, marks, alerts, now), missing };
 }
 
-/** Returns the exact counts of an incident once they have loaded, if its spans allow them. A costly count waits
- * for a click on the control. */
-function useCounted(i: Incident) {
-  const [asked, setAsked] = useState(false);
-  const wanted = asked || !i.costlyCount;
-  const got = useCached(`counts of ${i.id} ${wanted}`, versionOf(i), async (signal) =>
-    (wanted && i.finding.harm ? getIncidents({ id: i.id, environment: '', count: 'true' }, signal) : { value: null, incomplete: null }));
-  const counted = got.state === 'loaded' ? got.answer.value?.incidents.find((o) => o.tenant === i.tenant) : undefined;
-  const tally = tallyOf(i, counted);
-  if (tally) return { tally };
-  if (!wanted) return { control: <button type="button" class="button" onClick={() => setAsked(true)}>Count requests</button> };
-  return { control: asked && <p class="quiet" role="status">{counted || got.state === 'failed' ? 'The requests could not be counted.' : 'Counting…'}</p> };
-}
-
 function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: string }) {
   const f = i.finding;
   const now = Number(useRange().version);
   const { marks, moments, missing } = useTimeline(i, now);
   const difference = useDifference(i);
-  const { tally, control } = useCounted(i);
-  const facts = factsOf(i, tally);
+  const facts = factsOf(i);
   const end = endOf(i);
   const around = rangeAround(f, now);
   const breakdown = difference.hrefOf && !difference.ofFailures ? [{ text: 'Breakdown', to: difference.hrefOf() }] : [];
@@ -155,7 +139,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
       </section>
       <div class="panels">
         <section class="panel" aria-label="Numbers">
-          <div class="panel-head"><h2>Numbers</h2>{!end && <p class="quiet">As of {clockTime(i.seen)}</p>}{control}</div>
+          <div class="panel-head"><h2>Numbers</h2>{!end && <p class="quiet">As of {clockTime(i.seen)}</p>}</div>
           <dl class="incident-facts">
             {facts.map((fact) => <div key={fact.name}><dt class="quiet">{fact.name}</dt><dd>{door(fact)}</dd></div>)}
           </dl>
