@@ -70,7 +70,7 @@ func (j *judge) excuseOfHarm(ctx context.Context, e *Entry, c *Condition) Excuse
 }
 
 // endIfMadeGood gives a known condition its all-clear if retries now make its failures good. An entry may always have
-// many such failures, and its counts alone would then never end a page.
+// many such failures, and its counts alone would then never end a page. Needed by TestPageEndsOnceRetriesSucceedAgain.
 func (j *judge) endIfMadeGood(ctx context.Context, e *Entry, c *Condition) {
 	minutes := max(checkedMinutes, c.Hold)
 	hasLasted := c.Last < j.To && e.index(c.Last) >= max(e.index(c.Onset()), 0)+2*minutes
@@ -120,6 +120,7 @@ func (h *harmCheck) isExcusedBy(d *discount) bool {
 
 // withoutMadeGood discounts the failures of messages that succeed on a later attempt, and those of calls in a request
 // that succeeds all the same, as after a proxy's retry. It returns nil if there are none.
+// Needed by TestFailuresThatAreMadeGood.
 func (h *harmCheck) withoutMadeGood(ctx context.Context) *discount {
 	if h.condition.Signal == Slow {
 		return nil
@@ -182,7 +183,7 @@ type customer struct{ attribute, value string }
 
 // withoutCustomer scales the requests of one customer down to its usual share. So a regular customer who fails still
 // fires, even if it retries. If it keeps its good requests, all of its harm is to added ones. It returns nil if no customer
-// stands out.
+// stands out. Needed by TestOneCustomersAddedRequests.
 func (h *harmCheck) withoutCustomer(ctx context.Context) *discount {
 	ofHarm := h.sharesIn(ctx, h.harmed, h.from, h.to)
 	maps.DeleteFunc(ofHarm, func(_ customer, share float64) bool { return share < customerShare })
@@ -222,7 +223,7 @@ func (h *harmCheck) withoutCustomer(ctx context.Context) *discount {
 
 // othersFareAlike reports whether the other customers have a quarter of the harm, and are harmed at least half as often
 // as the one with these shares. Where requests are few, a customer has half of them by chance, and the harm to the
-// others is too little for any rule.
+// others is too little for any rule. Needed by TestOneCustomersAddedRequests.
 func othersFareAlike(ofHarm, ofRequests float64) bool {
 	return ofHarm <= 0.75 && odds(ofHarm) <= 2*odds(ofRequests)
 }

@@ -40,7 +40,7 @@ func (m Move) Holds() bool {
 }
 
 // ExplainsFall is Holds for calls of which some go on. Their loss is far less certain than that of a silence, so it is
-// enough that half of it has arrived, and that chance can explain the rest.
+// enough that half of it has arrived, and that chance can explain the rest. Needed by TestSplitAfterALull.
 func (m Move) ExplainsFall() bool {
 	isRestClear := m.Lost-m.Gained > clearSigmas*math.Sqrt(m.lossChance+m.gainChance)
 	return m.Holds() || m.Lost > 0 && m.Gained >= m.Lost/2 && !isRestClear
@@ -56,6 +56,7 @@ func (m Move) IsAdded() bool {
 
 // isRefutedBy reports whether another service shows that the gain of a move is a preview or a load test. own and other
 // are its calls by the minute in the two environments. The move was judged by the minutes [onset, to).
+// Needed by TestBoundsForRefutedMoves.
 func (m Move) isRefutedBy(own, other []float64, onset, to int) bool {
 	others := map[string][]float64{"": other}
 	if to <= len(own) && MoveAt(own[:to], others, onset, comparedMinutes).IsAdded() {
@@ -85,7 +86,7 @@ func (m Move) isRefutedBy(own, other []float64, onset, to int) bool {
 func (m Move) gainedShare() float64 { return m.Gained / max(m.gainersCalls, 1) }
 
 // MoveAt compares the steps of own from an onset on with a number of steps before it. others has at least the same
-// steps, by environment.
+// steps, by environment. Needed by TestBoundsForMoves.
 func MoveAt(own []float64, others map[string][]float64, onset, before int) Move {
 	if onset >= len(own) {
 		return Move{}

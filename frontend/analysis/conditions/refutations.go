@@ -100,6 +100,7 @@ func (r *refutation) gain(e *Entry, count func(*Minute) float64) float64 {
 }
 
 // byRename holds if new entries have gained half of what is missing. The spans of a job may come only after a whole period.
+// Needed by TestRenamedConsumerIsNotStuck.
 func (r *refutation) byRename(context.Context) (Excuse, error) {
 	c := r.condition
 	var gained float64
@@ -116,7 +117,7 @@ func (r *refutation) byRename(context.Context) (Excuse, error) {
 }
 
 // byOtherSpans compares the probes and the spans of the other services. If all have stopped, the way to Clew is the
-// likelier fault, and the absence waits as long as that of an environment does.
+// likelier fault, and the absence waits as long as that of an environment does. Needed by TestAbsencePagesUnlessRefuted.
 func (r *refutation) byOtherSpans(ctx context.Context) (Excuse, error) {
 	c := r.condition
 	sums, err := r.readAround(ctx, r.source, rollups.Request{By: rollups.ByService | rollups.ByKind | rollups.ByFacts}, func(k *rollups.Key) []string {
@@ -199,6 +200,7 @@ func (r *refutation) byNeighbours(ctx context.Context) (Excuse, error) {
 }
 
 // byOrphans holds if the callees serve more requests than they have callers for. calls is as in byNeighbours.
+// Needed by TestAbsencePagesUnlessRefuted.
 func (r *refutation) byOrphans(ctx context.Context, callees []string, calls map[string]*Entry) (Excuse, error) {
 	if len(callees) == 0 {
 		return "", nil
@@ -220,7 +222,7 @@ func (r *refutation) byOrphans(ctx context.Context, callees []string, calls map[
 	return "", nil
 }
 
-// byMove holds if the requests have moved to other environments.
+// byMove holds if the requests have moved to other environments. Needed by TestNothingHidesADeadService.
 func (r *refutation) byMove(ctx context.Context) (Excuse, error) {
 	m, err := r.move(ctx)
 	if err != nil || !m.Holds() {
@@ -316,6 +318,7 @@ func (r *refutation) isOwnRequest(k *rollups.Key) bool {
 }
 
 // byEarlierDays holds if the requests stopped at about this time on two of three earlier days. One may have been a fault.
+// Needed by TestStopOfEarlierDaysIsMinor.
 func (r *refutation) byEarlierDays(ctx context.Context) (Excuse, error) {
 	stops := 0
 	for _, days := range []int{1, 2, 7} {

@@ -13,6 +13,7 @@ import (
 
 // anchor makes each episode that has a verdict a symptom of an episode in the place of that verdict. If the
 // change in that place was not significant by itself, it adds an episode there. It returns all episodes.
+// Needed by TestBlameForAnException.
 func (fl *fleet) anchor(episodes []*linked) []*linked {
 	// An added episode gets the time of its first symptom, so those that also have other faults go last.
 	ordered := slices.Clone(episodes)
@@ -25,7 +26,7 @@ func (fl *fleet) anchor(episodes []*linked) []*linked {
 		}
 		to := fl.anchorOf(e, episodes)
 		switch {
-		case to == nil || to != e && to.root() == e || fl.dropPast(e, to, episodes):
+		case to == nil || to != e && to.root() == e:
 			if e.callee.Name == "" { // or else it is the anchor of a wait, which its verdict describes
 				e.verdict = nil
 			}
@@ -53,34 +54,6 @@ func (fl *fleet) anchor(episodes []*linked) []*linked {
 	return episodes
 }
 
-// dropPast cuts off the part of an ongoing episode that its anchor explains, if the anchor's subject has recovered
-// since. The episode then goes on for another reason, and must not keep the first incident alive. It reports
-// whether it has cut.
-func (fl *fleet) dropPast(e, anchor *linked, all []*linked) bool {
-	rest := *e.episode
-	for _, o := range all {
-		if o.subject == anchor.subject && o.what() == anchor.what() && !o.ongoing && o.overlaps(e.episode) {
-			rest.from = max(rest.from, o.to)
-		}
-	}
-	if !e.ongoing || rest.from == e.from || e.to <= rest.from+changes.MaxGapSteps {
-		return false
-	}
-	rest.from++ // the first step may have the last seconds of the anchor's trouble
-	since := fl.episodeLike(&traced{episode: &rest, verdict: e.verdict}, anchor.subject)
-	if since != nil && since.evidence >= changes.Hint.Evidence && changes.Matters(since.test, &since.usual, &since.during) {
-		return false
-	}
-	steps := fl.line.tallies(nil, e.points)
-	for steps[rest.from].Bad[e.test] == 0 && rest.from < e.to-1 {
-		rest.from++
-	}
-	e.from = rest.from
-	e.during = tally.Sum(steps[rest.from:e.to])
-	e.elsewhere = 0
-	return true
-}
-
 // encloses reports whether a span is a call of an episode, or a part of one.
 func (e *episode) encloses(s *span) bool {
 	for s.awaited && (s.service != e.service || s.operation != e.operation) {
@@ -102,11 +75,7 @@ func (s *span) caller() *span {
 func (e *linked) bestAnchor(all []*linked, is func(*linked) bool) *linked {
 	lasts := func(o *linked) bool { return o.ongoing || !e.ongoing || e.to <= o.to+changes.MaxGapSteps }
 	fits := func(o *linked) bool {
-		if o.service != e.verdict.service || o.what() != e.verdict.what || !o.overlaps(e.episode) || !is(o) {
-			return false
-		}
-		// If the verdict is about the time of one that has ended, e goes on for another reason.
-		return lasts(o) || float64(tally.Count(e.origins, o.isDuring)) > (1-minRelevantShare)*float64(len(e.origins))
+		return o.service == e.verdict.service && o.what() == e.verdict.what && o.overlaps(e.episode) && is(o)
 	}
 	if fits(e) {
 		return e
@@ -134,16 +103,7 @@ func (fl *fleet) anchorOf(e *linked, all []*linked) *linked {
 		callee, calling := nodeOf(v.callee), v.at.caller().identity
 		found := cmp.Or(first(func(o *linked) bool { return o.dependency == callee && agrees(o) }),
 			first(func(o *linked) bool { return o.identity == calling && agrees(o) }))
-		if found == nil && v.what == Slow && !v.unanswered && calling.kind == kindClient {
-			found = fl.episodeLike(e.traced, fl.find(identity{service: v.service, dependency: callee}, answered))
-		}
-		if found == nil {
-			found = fl.episodeLike(e.traced, fl.operation(calling))
-		}
-		if found == nil { // a call that is refused counts as no error
-			found = first(func(o *linked) bool { return o.dependency.Name == "" && agrees(o) })
-		}
-		return found
+		return cmp.Or(found, fl.episodeLike(e.traced, fl.operation(calling)))
 	case Dependency:
 		if found := fl.worstPeer(e, all); found != nil {
 			return found
@@ -165,28 +125,14 @@ func (fl *fleet) anchorOf(e *linked, all []*linked) *linked {
 }
 
 // isNew reports whether the operation of a span had no calls in the baseline of an episode.
+// Needed by TestOriginInANewOperation.
 func (fl *fleet) isNew(s *span, e *episode) bool {
 	operation := fl.operation(s.identity)
 	return operation != nil && fl.sumOf(operation.points, e.inBaseline).Calls == 0
 }
 
-// linkTimeouts makes the failed calls to a dependency a symptom of its slowness, if no traces were read for them, and
-// those of a caller show timeouts.
-func linkTimeouts(episodes []*linked) {
-	for _, e := range episodes {
-		if !e.verdict.timesOut() || e.cause == nil {
-			continue
-		}
-		for _, o := range episodes {
-			if o.subject == e.cause.subject && o.what() == Errors && o.cause == nil && len(o.sampled) == 0 && o.overlaps(e.cause.episode) && e.root() != o {
-				o.cause = e.cause
-			}
-		}
-	}
-}
-
 // worstPeer returns the episode of the dependency on which the service of e's verdict has lost most. It returns
-// nil if that explains too little, as when the spans do not name their peer.
+// nil if that explains too little, as when the spans do not name their peer. Needed by TestOutcomes.
 func (fl *fleet) worstPeer(e *linked, all []*linked) (worst *linked) {
 	v, most := e.verdict, 0.0
 	peers := fl.service(v.service).peers
@@ -221,7 +167,7 @@ func (fl *fleet) worstPeer(e *linked, all []*linked) (worst *linked) {
 }
 
 // episodeLike returns an episode of a subject in the time of e, of the kind of e's verdict. It returns nil if the
-// subject is nil or has not become worse.
+// subject is nil or has not become worse. Needed by TestBlameForACrashLoop.
 func (fl *fleet) episodeLike(e *traced, s *subject) *linked {
 	if s == nil || s.apart != "" && (s.apart != derived.RoleWait || e.verdict.what == Slow) {
 		return nil

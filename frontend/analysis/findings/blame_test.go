@@ -81,9 +81,6 @@ func TestCallThatWasNeverMade(t *testing.T) {
 		"a Zipkin tag says that it is refused": {want: down, roots: alone(func(hit bool) *step {
 			return checkout(hit, "").answering(pick(hit, 500, 200)).with("error", pick(hit, "Connection refused", ""))
 		})},
-		"the callee loses its other callers too": {want: down, roots: func(hit, _ bool) []*step {
-			return []*step{checkout(hit, "500"), server("refunds", 5, unless(hit, server("pay", 20))...)}
-		}},
 	})
 }
 
@@ -177,10 +174,6 @@ func TestFailuresThatAreHandledOrPassedOn(t *testing.T) {
 		"a resolver fails within HTTP 200": {want: "errors graph own", roots: alone(func(hit bool) *step {
 			resolver := internal("graphql.resolve cart", 5).with("graphql.field.path", "cart").failing(hit, "no cart")
 			return server("web", 5, client(1, graphQL(internal("query Cart", 1, resolver)))).failing(hit, "no data")
-		})},
-		"a service between has no status": {want: "errors pay own", roots: alone(func(hit bool) *step {
-			orders := server("orders", 5, client(1, server("pay", 5).failing(hit, "no key")))
-			return server("web", 5, client(1, orders)).answering(pick(hit, 500, 200))
 		})},
 		"a later call to another URL succeeds": {want: "errors web rates.example dependency", roots: alone(func(hit bool) *step {
 			get := func(url string) *step {

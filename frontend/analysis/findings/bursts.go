@@ -13,6 +13,7 @@ import (
 // surge, or like more calls for each request.
 
 // withoutBursts drops the rises of counts that a few traces have made. Episodes must be sorted by evidence.
+// Needed by TestRunsOfJobAreNoSurge.
 func (f *finder) withoutBursts(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*episode {
 	checks := 0
 	return slices.DeleteFunc(episodes, func(e *episode) bool {

@@ -8,6 +8,7 @@ import (
 // often has one for all routes. The traces of each fault show which callers it reaches.
 
 // shareCallers finds the episodes of other groups that each group has a part in, and weighs those groups again.
+// Needed by TestFaultsThatOverlapInOneService.
 func shareCallers(groups []*group) {
 	for _, g := range groups {
 		if !g.noticed {
@@ -92,7 +93,7 @@ func (e *episode) isWorseIn(s *span) bool {
 }
 
 // isSlight reports whether the requests of an episode lose too little to feel, and nothing beside those of another operation
-// of their service. Counted together, they would all seem to have lost much.
+// of their service. Counted together, they would all seem to have lost much. Needed by TestSlightDelaysDoNotDiluteLongOnes.
 func (g *group) isSlight(e *linked) bool {
 	if e.what() != Slow || !e.isEntry() {
 		return false
@@ -105,7 +106,7 @@ func (g *group) isSlight(e *linked) bool {
 }
 
 // harmful returns the episodes that measure the harm of a group. A symptom that another fault has a part in counts
-// only if nothing else shows its kind of harm.
+// only if nothing else shows its kind of harm. Needed by TestFaultsThatOverlapInOneService.
 func (g *group) harmful() []*linked {
 	isMixed := func(e *linked) bool {
 		isCutFree := e.cuts.SplitMinute() && e.elsewhere == 0 // its count leaves out the other fault already

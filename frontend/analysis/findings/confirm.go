@@ -16,7 +16,7 @@ import (
 // in that place then decides.
 
 // suspectsOf returns the ongoing episodes of a subject that are large, but not significant. d must have just looked
-// for its Slow episodes, and found only some that have ended. A suspect begins after those.
+// for its Slow episodes, and found only some that have ended. A suspect begins after those. Needed by TestBlameForARareRoute.
 func suspectsOf(d *changes.Detector, s *subject, steps []tally.Calls, ended []*episode) []*episode {
 	after := max(len(steps)-suspectSteps, 0)
 	for _, e := range ended {
@@ -70,7 +70,7 @@ func withFewSuspects(episodes []*episode) []*episode {
 type placeTimes struct{ before, during []float64 }
 
 // confirm samples the calls in the places of suspects, and in those that are blamed for a wait. The traces that were
-// read so far cannot measure them, because they were chosen for being slow.
+// read so far cannot measure them, because they were chosen for being slow. Needed by TestBlameForTime.
 func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*traced) error {
 	type sampled struct {
 		placeTimes

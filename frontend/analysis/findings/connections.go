@@ -1,7 +1,6 @@
 package findings
 
 import (
-	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
@@ -93,7 +92,7 @@ func (s *subject) connects() bool {
 }
 
 // failedCall returns the failed call for which a stage tried to connect, or else the span itself. Some libraries
-// record the stage below the call, and others beside it.
+// record the stage below the call, and others beside it. Needed by TestRefusedConnectionIsTheCallees.
 func (s *span) failedCall() *span {
 	isFailedCall := func(o *span) bool { return o.kind == kindClient && !o.isCallStage && o.wentWrong() }
 	for stage := s; stage.isCallStage && stage.awaited; stage = stage.parent {
@@ -111,6 +110,7 @@ func (s *span) failedCall() *span {
 
 // markPoolWaits blames a service for the waits for its own pool, unless the database keeps the connections busy or
 // hands out no new ones. What else is slower in its calls to that database becomes a symptom.
+// Needed by TestBlameForConnections.
 func (fl *fleet) markPoolWaits(episodes []*linked) {
 	for _, e := range episodes {
 		if e.callStage != derived.PoolWait {
@@ -130,6 +130,7 @@ func (fl *fleet) markPoolWaits(episodes []*linked) {
 }
 
 // markInnerPoolWait is markPoolWaits for an HTTP client, whose wait for its pool makes the calls themselves slow.
+// Needed by TestPoolOfAnHTTPClient.
 func (fl *fleet) markInnerPoolWait(e *linked, all []*linked) {
 	waited := fl.innerPoolWait(e.episode)
 	if waited == 0 {
@@ -172,6 +173,7 @@ func (fl *fleet) innerPoolWait(e *episode) (waited float64) {
 }
 
 // explainsWait reports whether an episode of a database matters more than the wait for a pool of connections to it.
+// Needed by TestBlameForConnections.
 func (fl *fleet) explainsWait(o, pool *linked) bool {
 	added := fl.addedTime(o.subject, pool.episode)
 	waited := fl.addedTime(pool.subject, pool.episode)
@@ -197,27 +199,13 @@ func (fl *fleet) answersAsUsual(e *linked) bool {
 			return false
 		}
 		inner := fl.sumOf(s.points, e.isWithin)
-		answers = answers || inner.Calls > 2*inner.Bad[tally.Failed] || inner.Calls == 0 && fl.answersBetweenTimeouts(s, e)
+		answers = answers || inner.Calls > 2*inner.Bad[tally.Failed]
 	}
 	return answers || e.during.Share(tally.Failed) < changes.LargeErrorShare && e.what() == Slow
 }
 
-// answersBetweenTimeouts reports whether more queries succeeded in the steps of a pool's episode than fit before its
-// first timeout and after its last. That tells a full pool from an outage before a whole step can.
-func (fl *fleet) answersBetweenTimeouts(queries *subject, pool *linked) bool {
-	timeouts := those(slices.Concat(pool.sampled, pool.origins), func(s *span) bool { return s.saysGivingUp && pool.isDuring(s) })
-	if len(timeouts) < minJudgedCalls {
-		return false
-	}
-	first := slices.MinFunc(timeouts, byStart)
-	last := slices.MaxFunc(timeouts, byStart)
-	otherSteps := float64(last.step+1-first.step) - float64(last.start-first.start)/1e9/fl.line.seconds()
-	expected := otherSteps * fl.sumOf(queries.points, pool.inBaseline).Calls / float64(len(pool.baselineSteps))
-	during := fl.sumOf(queries.points, func(step int) bool { return step >= first.step && step <= last.step })
-	return during.Calls-during.Bad[tally.Failed] > expected+math.Hypot(levelDrift*expected, tally.ChanceSigmas*math.Sqrt(expected))
-}
-
 // holdsConnections reports whether some queries fail, or are slow enough to explain the wait for their pool.
+// Needed by TestLockThatDrainsThePool and TestSlowQueriesAfterAFullPool.
 func (fl *fleet) holdsConnections(queries *subject, pool *episode) bool {
 	if !pool.ongoing && pool.to-pool.from >= changes.LastingSteps { // what begins in its last step is the next fault
 		pool = fl.stretchOf(pool, pool.from, pool.to-1, pool.cuts)

@@ -3,7 +3,6 @@ package findings
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
@@ -92,19 +91,6 @@ func TestSlowQueriesAfterAFullPool(t *testing.T) {
 		isLater := m > -4 || m == -4 && i >= 15
 		return server("stock", 5, checkout(pick(m >= -6 && !isLater, 900, 0.1)), query(pick(isLater, 700.0, 3)))
 	}).expect(true, "slow stock pg dependency -4..; slow stock pg own -6..-3")
-}
-
-func TestFirstMinuteOfPoolTimeouts(t *testing.T) {
-	for every, want := range map[int]string{1: "errors stock pg dependency -1..", 2: "errors stock pg own -1.."} {
-		newWorld(t).run(15, 90, func(m, i int) *step {
-			s := server("stock", 5, checkout(0.1), query(3))
-			if m == -1 && i%every == 0 {
-				s = server("stock", 5, checkout(300).failing(true, "timeout")).passing()
-			}
-			s.late = 10 * time.Second // so that the minute begins with answers
-			return s
-		}).expect(true, want)
-	}
 }
 
 func TestPoolOfAnHTTPClient(t *testing.T) {

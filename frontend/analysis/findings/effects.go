@@ -26,7 +26,7 @@ func (fl *fleet) callsDirectly(caller, callee *linked) bool {
 	})
 }
 
-// causeOfCount returns the episode that explains an episode about counts, or nil.
+// causeOfCount returns the episode that explains an episode about counts, or nil. Needed by TestCauseOfCount.
 func (g *graph) causeOfCount(e *linked, all []*linked) *linked {
 	c := countRules{g, e}
 	// first returns the first episode that meets a rule. An earlier rule goes before a later one.
@@ -65,12 +65,7 @@ type countRules struct {
 
 // mayBeCause is what every rule requires.
 func (c countRules) mayBeCause(o *linked) bool {
-	e := c.count
-	// A caller in another environment may be one of many, and may have gone long ago.
-	isForeign := c.graph.isGuest(o.service) && !c.graph.isGuest(e.service)
-	isStale := isForeign && o.isFall() && !c.followsSoon(o)
-	isOther := o != e && o.root() != e
-	return isOther && !isStale && e.beginsWith(o.episode)
+	return o != c.count && o.root() != c.count && c.count.beginsWith(o.episode)
 }
 
 func (c countRules) followsSoon(o *linked) bool { return c.count.from <= o.from+changes.MaxGapSteps }
@@ -169,7 +164,7 @@ func (c countRules) callersWait(o *linked) bool {
 }
 
 // fellEnough reports whether the fall of a caller can explain that of its callee. A queue that still gets
-// messages shows that it cannot.
+// messages shows that it cannot. Needed by TestSendersOfAllProducersAreAffected.
 func (g *graph) fellEnough(caller, callee *linked) bool {
 	for _, n := range g.services[callee.service].callers {
 		if sent := g.line.countsOf(g.producers[n]...).Calls; callee.what() == Silent && callee.role == whole && tally.Total(sent[callee.from:callee.to]) >= changes.MinBadCalls {
@@ -189,6 +184,7 @@ func (e *linked) isUnanswered() bool {
 
 // loadAsCause returns the episode of more calls for each request that has made their callee slow, or what it calls. A
 // callee that has slowed down by more than its load has grown is more likely polled or retried because it is slow.
+// Needed by TestRepeatedCallsAreOneIncident.
 func (g *graph) loadAsCause(e *linked, all []*linked) *linked {
 	if e.what() != Slow {
 		return nil
@@ -198,41 +194,30 @@ func (g *graph) loadAsCause(e *linked, all []*linked) *linked {
 		if o.what() != Calls || max(o.from-e.from, e.from-o.from) > 1 || o.root() == e {
 			continue
 		}
-		// A statement that is repeated shifts the durations of all calls to its database, though none is slower.
-		isShifted := o.subject == e.subject && e.callee.Name == ""
-		isLoaded := g.reaches(o.dependency, e.node()) && load >= max(repeatFactor, e.factor())
-		if isShifted || isLoaded {
+		if g.reaches(o.dependency, e.node()) && load >= max(repeatFactor, e.factor()) {
 			return o
 		}
 	}
 	return nil
 }
 
-// countAsCause returns the episode about counts that explains slow or failed calls for which nothing else was
-// found: more calls for each request, or the only callee that has gone silent.
-func (g *graph) countAsCause(e *linked, all []*linked) *linked {
-	var silent []*linked
-	for _, o := range all {
-		if !o.isCount() || !e.beginsWith(o.episode) || o.root() == e || e.dependency.Name != "" || g.isBesideRepeats(e, o, all) {
-			continue
-		}
-		switch {
-		case o.what() == Calls && e.what() == Slow && g.reaches(e.node(), o.node()):
-			added := o.during.Seconds * float64(e.to-e.from) / float64(o.to-o.from)
-			if o.service != e.service { // it may have other callers
-				added = min(added, g.waitedFor(e.episode, g.waited(e.episode), o.node()))
-			}
-			if e.sameSpeed || added >= minExplained*e.during.Excess(&e.usual, tally.Time) {
-				return o
-			}
-		case e.sameSpeed && o.what() != Lag && g.reaches(e.node(), o.node()): // the mix of requests has changed
-			return o
-		case o.what() == Silent && o.role == whole && o.cause == nil && !o.stillCalled && e.verdict == nil && o.service != e.service && slices.Contains(g.services[o.service].callers, e.node()):
-			silent = append(silent, o)
-		}
-	}
-	if len(silent) != 1 {
+// repeatsAsCause returns the episode of more calls for each request that the slow calls of e wait for, or nil.
+// Needed by TestKinds.
+func (g *graph) repeatsAsCause(e *linked, all []*linked) *linked {
+	if e.what() != Slow || e.dependency.Name != "" {
 		return nil
 	}
-	return silent[0]
+	for _, o := range all {
+		if o.what() != Calls || !e.beginsWith(o.episode) || o.root() == e || !g.reaches(e.node(), o.node()) || g.isBesideRepeats(e, o, all) {
+			continue
+		}
+		added := o.during.Seconds * float64(e.to-e.from) / float64(o.to-o.from)
+		if o.service != e.service { // it may have other callers
+			added = min(added, g.waitedFor(e.episode, g.waited(e.episode), o.node()))
+		}
+		if e.sameSpeed || added >= minExplained*e.during.Excess(&e.usual, tally.Time) {
+			return o
+		}
+	}
+	return nil
 }

@@ -32,7 +32,7 @@ const (
 func (l *timeline) stepsIn(minutes int) int { return max(minutes/int(l.step), 1) }
 
 // withoutRetired drops the silence of an environment that only the hours show, and that has not returned. It has more
-// likely been retired.
+// likely been retired. Needed by TestRetiredEnvironmentIsNoFinding.
 func (fl *fleet) withoutRetired(episodes []*episode) []*episode {
 	return slices.DeleteFunc(episodes, func(e *episode) bool { return e.everything && e.ongoing && fl.line.step > 1 })
 }
@@ -172,6 +172,7 @@ func (f *finder) withPossibleEnd(ctx context.Context, fl *fleet, groups []*group
 }
 
 // mayEndWith is withEndings for a draft: it reports whether an absence joins the silence of another finding.
+// Needed by TestEnvironmentThatSplits.
 func (f *finder) mayEndWith(d *draft, o *Finding) bool {
 	c := d.condition
 	began := time.UnixMilli(min(d.Since, o.Since))

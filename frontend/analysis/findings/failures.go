@@ -30,15 +30,13 @@ import (
 // span at all.
 
 // failureIn returns where the failure of a call arises. ok is false if nothing unusual has failed in it.
+// Needed by TestBlameForTimeouts and TestBlameForACrashLoop.
 func (j *judge) failureIn(call *span) (v verdict, ok bool) {
 	top := j.firstFailure(call)
 	if top == nil {
 		return v, false
 	}
 	first, thrown := j.endOfCauses(top)
-	if hidden := j.failureBehindSuccess(first); hidden != nil && thrown == nil {
-		first, thrown = j.endOfCauses(hidden)
-	}
 	deepest := first
 	// The failure for which a span was cut short is among the causes of an ancestor.
 	for above := top; j.wasCutShort(deepest) && above.awaited; above = above.parent {
@@ -47,20 +45,15 @@ func (j *judge) failureIn(call *span) (v verdict, ok bool) {
 			thrown = exception
 		}
 	}
-	isBeside := deepest != first
-	// A span whose client has left is not at fault, unless it was slow.
-	for deepest != call && deepest.outcome == derived.OutcomeCancelled && j.wasCutShort(deepest) && deepest.awaited && deepest.parent.wentWrong() {
-		deepest = deepest.parent
-	}
 	at := deepest.failedCall()
 	v = j.withMissingCallee(verdict{place: at.place, what: Errors, at: at, call: call})
-	v.beside = isBeside && v.place != first.place
+	v.beside = deepest != first && v.place != first.place
 	v.thrown = thrown
 	timeout := j.timeoutOf(cmp.Or(v.thrown, at))
 	// A process that stands still misses its own deadlines for connecting.
 	failsToConnect := (deepest.isCallStage || at.neverConnected()) && !j.isStalledAt(at.service, at)
 	unreachable := v.unanswered || failsToConnect
-	switch callee := at.callee(); {
+	switch {
 	// A call that begins when the time is up reaches nobody either.
 	case timeout != nil && (!unreachable || at.duration < timeout.duration/2):
 		slow := j.slowestBelow(timeout)
@@ -68,10 +61,6 @@ func (j *judge) failureIn(call *span) (v verdict, ok bool) {
 	case v.thrown != nil && (v.thrown.service != at.service || at.proxy):
 		v.place = place{Origin: Own, service: v.thrown.service}
 		v.at = v.thrown
-	case callee != nil && float64(callee.duration) >= (1-callSlack)*float64(at.duration) && j.isOverdue(at):
-		// The caller does not say why it has failed, but it was still waiting.
-		slow := j.slowestBelow(callee)
-		return verdict{place: slow.place, what: Slow, at: slow, call: call, timeout: at}, true
 	}
 	return v, true
 }
@@ -86,25 +75,6 @@ func (j *judge) firstFailure(call *span) *span {
 	for s := range call.below {
 		if s == call && s.wentWrong() || j.isNewFailure(s) {
 			return s
-		}
-	}
-	return nil
-}
-
-// failureBehindSuccess returns a new failure below a span that has no reason of its own to fail, or nil. A service between
-// the two has recorded a success, as one does that has the error in the body of its answer. One trace cannot show that.
-func (j *judge) failureBehindSuccess(failed *span) *span {
-	if failed.hasException() && failed.kind != kindClient || failed.gaveUp() {
-		return nil
-	}
-	for s := range failed.below {
-		if s == failed || !j.isNewFailure(s) {
-			continue
-		}
-		for between := s.parent; between != failed; between = between.parent {
-			if between.isOuter() && between.service != failed.service && !between.wentWrong() {
-				return s
-			}
 		}
 	}
 	return nil
@@ -132,6 +102,7 @@ func (j *judge) endOfCauses(top *span) (last, thrown *span) {
 }
 
 // onlyReports reports whether a span repeats a failure that has arisen beside or around it.
+// Needed by TestSpansThatOnlyReportAFailure.
 func (j *judge) onlyReports(s *span) bool {
 	if !s.wentWrong() {
 		return false
@@ -176,13 +147,10 @@ func (j *judge) setEnding(to *origin.Span, s *span) {
 	}
 }
 
-// markWayOut marks the spans that an uncaught exception has ended, or the failure of a span that decides its request.
+// markWayOut marks the spans that an uncaught exception has ended.
 func (s *span) markWayOut(list []origin.Span) {
 	for at := s; s.threw() && !at.wentWrong(); at = at.parent {
 		list[at.index].Threw = true
-	}
-	for at := s; s.decides && s.failed && at.awaited && at.parent.service == s.service; at = at.parent {
-		list[at.parent.index].Outcome = derived.OutcomeFailed
 	}
 }
 
@@ -201,6 +169,7 @@ func (t trouble) showsIn(s *span) bool {
 }
 
 // IsUsual reports whether some trouble is about as frequent as before, as the misses of a cache are.
+// Needed by TestBlameForFailures.
 func (j *judge) isUsual(t trouble) bool {
 	usual, ok := j.usualTroubles[t]
 	if !ok {
@@ -263,7 +232,7 @@ func (s *span) readError(name, text string) {
 	s.saysGivingUp = s.saysGivingUp || spans.SaysGivingUp(text)
 }
 
-// neverConnected reports whether a span gave up before it had a connection.
+// neverConnected reports whether a span gave up before it had a connection. Needed by TestLateErrorsOfADatabase.
 func (s *span) neverConnected() bool {
 	if !s.saysGivingUp || s.callee() != nil {
 		return false
@@ -280,6 +249,7 @@ func (s *span) says(words *regexp.Regexp) bool {
 }
 
 // gaveUp reports whether a span has stopped waiting: its error says so, or it has failed while its callee went on.
+// Needed by TestBlameForTimeouts.
 func (s *span) gaveUp() bool {
 	if !s.wentWrong() && !s.threw() {
 		return false
@@ -307,6 +277,7 @@ func (j *judge) timeoutOf(failure *span) *span {
 }
 
 // canceller returns the span that has given up on a cancelled one, or else the span itself.
+// Needed by TestCancelledRequestsThatWereSlow.
 func (s *span) canceller() *span {
 	for s.outcome == derived.OutcomeCancelled && s.awaited && s.parent.gaveUp() {
 		s = s.parent
@@ -368,7 +339,7 @@ func preferring(all []*span, is func(*span) bool) []*span {
 }
 
 // earlierCallsLike returns the calls of the baseline that were probably meant for the same server as one without an
-// answer. sameAddress is false if only their operation says so.
+// answer. sameAddress is false if only their operation says so. Needed by TestBlameForACrashLoop.
 func (j *judge) earlierCallsLike(call *span) (alike []*span, sameAddress bool) {
 	alike = those(j.ofCalls[call.identity], func(s *span) bool { return j.isBefore(s) && (!s.wentWrong() || s.callee() != nil) })
 	if slices.ContainsFunc(alike, call.hasAddressOf) {
@@ -392,14 +363,12 @@ func (j *judge) earlierCallsLike(call *span) (alike []*span, sameAddress bool) {
 
 // withMissingCallee turns a verdict on a call without an answer into one on the service that used to answer
 // such calls. If several did, it is the one whose calls have decreased most. A sidecar answers for its own service.
+// Needed by TestBlameForACrashLoop.
 func (j *judge) withMissingCallee(v verdict) verdict {
 	if v.at.isOwnReply || slices.ContainsFunc(v.at.children, func(s *span) bool { return !s.isCallStage }) {
 		return v
 	}
 	alike, sameAddress := j.earlierCallsLike(v.at)
-	if v.at.missedCallee() {
-		alike = attemptsOf(alike)
-	}
 	answered := those(alike, func(s *span) bool { return s.place.Origin == Wait && s.place.callee != s.service })
 	if 2*len(answered) <= len(alike) {
 		return v
@@ -416,14 +385,7 @@ func (j *judge) withMissingCallee(v verdict) verdict {
 		return v
 	}
 	if !j.hasCalled(v.at, gone.place.callee) && !j.findsNoInstance(v.at, gone.place.callee) {
-		isDown, known := j.lostCallers[gone.place]
-		if !known {
-			isDown = j.hasLostOtherCallers(gone.place.callee, answered)
-			j.lostCallers[gone.place] = isDown
-		}
-		if !isDown {
-			return v
-		}
+		return v
 	}
 	v.place = gone.place
 	v.unanswered = true
@@ -433,17 +395,6 @@ func (j *judge) withMissingCallee(v verdict) verdict {
 	return v
 }
 
-// attemptsOf replaces the requests to a proxy by its attempts to pass them on, which have the same address.
-func attemptsOf(requests []*span) []*span {
-	attempts := slices.Clone(requests)
-	for i, s := range requests {
-		if n := len(s.children); n > 0 && s.children[n-1].proxy && s.hasAddressOf(s.children[n-1]) {
-			attempts[i] = s.children[n-1]
-		}
-	}
-	return attempts
-}
-
 // unreached matches the errors of calls that have got no answer.
 var unreached = regexp.MustCompile(connecting.String() + "|" + socketError.String() + `|connect(ion)?_?(error|exception|fail)|` +
 	`(cannot|not|to) connect|connection (closed|aborted|lost)|hang up|fetch failed|(host|net(work)?)( is)? ?unreach|no route to host|` +
@@ -451,6 +402,7 @@ var unreached = regexp.MustCompile(connecting.String() + "|" + socketError.Strin
 
 // hasCalled reports whether a span without children shows that it has tried to call a service. Where no client spans
 // are recorded, a request that fails early lacks its callee's span too.
+// Needed by TestCallThatWasNeverMade and TestConnectionErrorThatNamesItsPeer.
 func (j *judge) hasCalled(s *span, callee traffic.Service) bool {
 	isCall := s.kind == kindClient || !s.isOuter() && (s.kind != kindInternal || s.address.Value != "")
 	if isCall || s.missedCallee() || !s.wentWrong() && !s.hasException() {
@@ -463,7 +415,7 @@ func (j *judge) hasCalled(s *span, callee traffic.Service) bool {
 }
 
 // findsNoInstance reports whether a span answers as gateways do for a callee without ready instances. A service that sheds
-// load has the same code, but goes on calling.
+// load has the same code, but goes on calling. Needed by TestFirstMinuteOfUnavailability.
 func (j *judge) findsNoInstance(s *span, callee traffic.Service) bool {
 	sv := j.fleet.services[callee]
 	if s.code != http.StatusServiceUnavailable || s.hasException() || sv == nil {
@@ -486,40 +438,8 @@ func (j *judge) findsNoInstance(s *span, callee traffic.Service) bool {
 	return calls[j.from]/sv.requests.Weight <= expected+tally.ChanceSigmas*math.Sqrt(expected+1)
 }
 
-// hasLostOtherCallers reports whether a callee also lacks requests or probes that have nothing to do with some earlier
-// calls. The services that called it in their traces do not count, because an early failure ends their calls too.
-func (j *judge) hasLostOtherCallers(callee traffic.Service, earlier []*span) bool {
-	fl := j.fleet
-	sv := fl.services[callee]
-	if sv == nil {
-		return false
-	}
-	related := map[traffic.Service]bool{}
-	for _, s := range earlier {
-		for below := range s.entry().below {
-			if below.service == callee && below.parent != nil {
-				related[below.parent.service] = true
-			}
-		}
-	}
-	edges := slices.DeleteFunc(fl.callsTo(nodeOf(callee), derived.NoStage), func(s *subject) bool { return s.role != answered || !related[s.service] })
-	ofRelated := fl.line.countsOf(edges...).Calls
-	probes := fl.line.countsOf(sv.probes...).Calls
-	var before, during float64
-	for step, requests := range sv.requests.Calls {
-		others := (max(requests-ofRelated[step], 0) + probes[step]) / sv.requests.Weight
-		if j.inBaseline(step) {
-			before += others
-		} else if j.includes(step) {
-			during += others
-		}
-	}
-	expected := before / float64(len(j.baselineSteps)) * tally.Total(fl.settled(0)[j.from:j.to])
-	return during < min((1-levelDrift)*expected, expected-tally.ChanceSigmas*math.Sqrt(expected))
-}
-
 // thrownSubject returns the calls among which are the exceptions of e's verdict, or nil. Rollups count those as
-// successes, so the errors are those that only the callers have.
+// successes, so the errors are those that only the callers have. Needed by TestBlameForAnException.
 func (fl *fleet) thrownSubject(e *traced) *subject {
 	at := e.verdict.thrown
 	operation := fl.operation(at.identity)

@@ -59,6 +59,7 @@ func (g *group) timeout() *span {
 func (g *group) since() int { return min(g.from, g.lead().start()) }
 
 // isOfSame reports whether two episodes would be members of one group if they happened at the same time.
+// Needed by TestUnreadCallsAreNotMissing.
 func (e *linked) isOfSame(o *linked) bool {
 	switch {
 	case e.what() != o.what() || e.reply != o.reply || e.isSurge() != o.isSurge() || e.stray != o.stray:
@@ -131,6 +132,7 @@ func (g *ranked) allServices() []rollups.Node {
 }
 
 // group makes groups of the episodes that have no cause, and adds the others as their symptoms.
+// Needed by TestLockThatDrainsThePool.
 func (fl *fleet) group(episodes []*linked) (groups []*group) {
 	groupOf := map[*linked]*group{}
 	// The episodes that cover most lead their groups: a service, then an operation, then a part of one. Spans
@@ -153,9 +155,6 @@ func (fl *fleet) group(episodes []*linked) (groups []*group) {
 			groups = append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing})
 		}
 		groupOf[e], groups[i].members = groups[i], append(groups[i].members, e)
-		if g := groups[i]; e.wording != "" && e.from < g.from && g.from-e.from <= changes.MaxGapSteps && fl.onsetOf(e.episode).isAbrupt {
-			g.from = e.from // the failures have spread to the lead
-		}
 		if g := groups[i]; e.isBeside(g.lead()) {
 			g.to = max(g.to, e.to)
 		}
@@ -191,6 +190,7 @@ func (g *group) precedence() int {
 }
 
 // isApartFrom reports whether two groups in one place are two faults, which share no operation at any time.
+// Needed by TestOneFaultOrTwo.
 func (g *group) isApartFrom(o *group) bool {
 	if g.fleet.isBesideRepeats(g.lead(), o.lead(), o.symptoms) || g.fleet.isBesideRepeats(o.lead(), g.lead(), g.symptoms) {
 		return true
@@ -230,6 +230,7 @@ func merged(groups []*group) (incidents []*group) {
 }
 
 // outweighsJob reports whether users lose more by a group than by another, which is about work in the background.
+// Needed by TestTitleBeginsWithWhatUsersLose.
 func (g *group) outweighsJob(o *group) bool {
 	isJob := o.fleet.isBackground(o.lead()) && !g.fleet.isBackground(g.lead())
 	return isJob && g.ongoing == o.ongoing && g.ofUsers.score() > o.harm.score()

@@ -13,7 +13,7 @@ import (
 // This file sets the causes that no verdict shows.
 
 // withoutCallersWaits drops the waits of a service that waits longer for most of its callees, while nobody else
-// does. Its own episodes then have no other cause.
+// does. Its own episodes then have no other cause. Needed by TestBlameForTime.
 func (fl *fleet) withoutCallersWaits(all []*linked) []*linked {
 	return slices.DeleteFunc(slices.Clone(all), func(e *linked) bool {
 		if e.wait == nil || e.verdict != nil {
@@ -49,13 +49,13 @@ func (g *graph) link(episodes []*linked) {
 			e.cause = g.loadAsCause(e, episodes)
 		}
 		if e.cause == nil && !e.isCount() && e.callee.Name == "" {
-			e.cause = cmp.Or(g.countAsCause(e, episodes), innerCause(e, episodes))
+			e.cause = cmp.Or(g.repeatsAsCause(e, episodes), innerCause(e, episodes))
 		}
 	}
 }
 
 // mayWaitUntraced reports whether the trouble of an episode may be that of calls which are not in its traces. Those then
-// end in its service, wherever the trouble arises.
+// end in its service, wherever the trouble arises. Needed by TestHeadersThatAreNotForwarded.
 func (fl *fleet) mayWaitUntraced(e *linked) bool {
 	if e.dependency.Name != "" || e.verdict != nil && e.verdict.Origin != Own {
 		return false
@@ -67,12 +67,9 @@ func (fl *fleet) mayWaitUntraced(e *linked) bool {
 }
 
 // waitsForRepeats reports whether traces show that an episode is slow only by the added calls of another.
+// Needed by TestRepeatedQueryBesideAnotherFault.
 func (g *graph) waitsForRepeats(e *linked, all []*linked) bool {
-	if !e.sameSpeed {
-		return false
-	}
-	cause := g.countAsCause(e, all)
-	return cause != nil && cause.what() == Calls
+	return e.sameSpeed && g.repeatsAsCause(e, all) != nil
 }
 
 // graph is the service graph, with cached reachability.
@@ -118,7 +115,7 @@ func (g *graph) mayFollow(e, from *linked) bool {
 }
 
 // causeOf returns the episode among e's callees that explains the most of e's excess time or errors. It
-// returns nil if none explains enough.
+// returns nil if none explains enough. Needed by TestHeadersThatAreNotForwarded.
 func (g *graph) causeOf(e *linked, all []*linked) (cause *linked) {
 	type site struct {
 		rollups.Node
@@ -188,6 +185,7 @@ func (g *graph) waitedFor(e *episode, waited []float64, n rollups.Node) (lost fl
 
 // innerCause returns the service's only degraded inner operation, if its excess is about the same as that
 // of all entry operations together. It returns nil if there is no such operation or e is not an entry.
+// Needed by TestTitleNamesWhatWasMeasured.
 func innerCause(e *linked, all []*linked) *linked {
 	if !e.entry {
 		return nil

@@ -50,6 +50,7 @@ func (fl *fleet) servicesOf(episodes []*episode) (names []string) {
 
 // hasMoved reports whether a move explains an episode. others has its calls in the other environments. Only its start
 // counts, because the rate changes with the time of day. Rare calls need a longer start, and a job needs whole periods.
+// Needed by TestCallsThatMove.
 func (fl *fleet) hasMoved(e *episode, others map[string][]float64) bool {
 	own := fl.countsOf(e.subject).Calls
 	if e.everything {
@@ -85,6 +86,7 @@ func (fl *fleet) hasMoved(e *episode, others map[string][]float64) bool {
 }
 
 // likeliestFall returns the step in which the rate of some calls has most likely fallen. It is from, or soon after it.
+// Needed by TestSplitAfterALull.
 func likeliestFall(calls []float64, from int) int {
 	first := max(from-changes.CountBaselineSteps, tally.FirstPositive(calls)+1) // the first step is incomplete
 	if first >= from {

@@ -116,17 +116,9 @@ func (fl *fleet) had(e *episode, slack int) (happened, known bool) {
 	return happened, known
 }
 
-// withoutRepairs drops the slowdowns that only show calls which succeed again. Failing was quick.
-func withoutRepairs(episodes []*episode) []*episode {
-	return slices.DeleteFunc(episodes, func(e *episode) bool {
-		repaired := e.usual.Share(tally.Failed) - e.during.Share(tally.Failed)
-		return e.what() == Slow && !e.fires && repaired >= max(changes.LargeErrorShare, (e.during.Share(e.test)-e.usual.Share(e.test))/2)
-	})
-}
-
 // The spans below a probe or a wait have no role that says so, and nor have the callers of a function that starts cold.
 
-// guessOrdinary sets episode.ordinary from rollups. Traces overrule it, if any are read.
+// guessOrdinary sets episode.ordinary from rollups. Traces overrule it, if any are read. Needed by TestRoles.
 func (fl *fleet) guessOrdinary(episodes []*episode) {
 	g := newGraph(fl)
 	for _, e := range episodes {
@@ -171,6 +163,7 @@ func (fl *fleet) probesAndWaitsFor(e *episode, all []*episode) (points []rollups
 }
 
 // refusalsAround returns the refused requests that may account for the errors of inner spans, with their calls as errors.
+// Needed by TestInnerSpansFailWithAScannersRefusals.
 func (fl *fleet) refusalsAround(e *episode) (points []rollups.Point) {
 	isInner := e.dependency.Name == "" && !e.hasRequests && !e.entry && (e.kind <= kindInternal || e.apart == derived.RoleRepeat)
 	if e.what() != Errors || e.role != plain || !isInner {
@@ -202,6 +195,7 @@ func (fl *fleet) badAmong(points []rollups.Point, e *episode) float64 {
 func (e *episode) addedShare() float64 { return 1 - e.usual.Share(e.test)/e.during.Share(e.test) }
 
 // startsCold reports whether a service, which may be nil, has more ordinary cold starts than before an episode of slow calls.
+// Needed by TestRoles.
 func (fl *fleet) startsCold(sv *service, e *episode) bool {
 	if sv == nil || sv.coldStarts == nil || e.what() != Slow {
 		return false
@@ -225,23 +219,17 @@ func (fl *fleet) isOrdinary(call *span, e *episode) bool {
 	if e.what() != Slow {
 		return call.failsWithRefusal()
 	}
-	var waited int64
 	for s := range call.below {
 		if s.coldStart && fl.startsCold(fl.services[s.service], e) {
 			return true
 		}
-		for _, child := range s.children {
-			if child.role == derived.RoleWait && child.service == s.service {
-				waited += child.duration
-			}
-		}
 	}
-	// A user who waits for a blocking command does feel it.
-	return call.isWithin(derived.RoleWait) || 2*waited > call.duration && !rollups.IsIncoming(call.entry().kind)
+	return call.isWithin(derived.RoleWait)
 }
 
 // failsWithRefusal reports whether a span is a failed step of a request that its service has refused. Frameworks turn
 // exceptions into codes such as 401, and the spans that such an exception passes through cannot tell it from a fault.
+// Needed by TestOutcomes.
 func (s *span) failsWithRefusal() bool {
 	if !s.failed || s.role == derived.RoleRequest && !s.isLayer {
 		return false

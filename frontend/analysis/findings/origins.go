@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
 	"github.com/clewtrace/clew/frontend/analysis/findings/phases"
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
 	"github.com/clewtrace/clew/frontend/analysis/origin"
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -50,15 +48,14 @@ type judge struct {
 	usualLimits   map[target]float64
 	shifts        map[place]shift
 	causes        map[trace.ID]*origin.Trace
-	lostCallers   map[place]bool
 }
 
 func newJudge(sm *sample, e *episode) *judge {
 	return &judge{sample: sm, traced: untraced(e), usualTimes: map[visit]float64{}, usualTroubles: map[trouble]bool{},
-		usualLimits: map[target]float64{}, shifts: map[place]shift{}, causes: map[trace.ID]*origin.Trace{}, lostCallers: map[place]bool{}}
+		usualLimits: map[target]float64{}, shifts: map[place]shift{}, causes: map[trace.ID]*origin.Trace{}}
 }
 
-// decide returns the episode with what some of its bad calls show.
+// decide returns the episode with what some of its bad calls show. Needed by TestCallWithTwoSpansCountsOnce.
 func (j *judge) decide(calls []*span) *traced {
 	e := j.traced
 	fl := j.fleet
@@ -89,10 +86,6 @@ func (j *judge) decide(calls []*span) *traced {
 	// A library's span around that of its HTTP client is the same call.
 	e.sampled = those(calls, func(s *span) bool { return s.kind != kindClient || !slices.Contains(calls, s.parent) })
 	e.nested = e.role == plain && len(e.sampled) < len(calls)
-	if e.isFailingJob() && fl.backgroundShare(requestsOf(calls)) < majority { // it is a part of a regular request
-		e.period = 0
-		e.suspect = e.evidence < changes.ThresholdFor(fl.size).Evidence
-	}
 	e.outer = 2*tally.Count(calls, (*span).isOuter) > len(calls)
 	e.calling = 2*tally.Count(calls, func(s *span) bool { return s.place.Origin == Wait }) > len(calls)
 	return e
@@ -191,15 +184,15 @@ func (b *ballot) isSplit(calls int) bool {
 }
 
 // verdictOn returns where the trouble of some affected calls arises, or nil. The calls to a dependency get a verdict
-// only if they were cancelled, their service is stalled, or a service has answered them. They are otherwise the origin.
+// only if they were cancelled, or their service is stalled. They are otherwise the origin.
+// Needed by TestRetriesThatHideEveryError and TestStalledProcessIsBlamedItself.
 func (j *judge) verdictOn(calls []*span) *verdict {
 	var failures ballot
 	for _, v := range j.failuresIn(calls) {
 		failures.vote(v, 1)
 	}
 	v := failures.winner(len(calls))
-	isService := j.dependency.Kind == rollups.External && 2*tally.Count(calls, func(s *span) bool { return s.callee() != nil }) > len(calls)
-	toDependency := j.dependency.Name != "" && j.role != answered && !isService
+	toDependency := j.dependency.Name != "" && j.role != answered
 	switch {
 	case toDependency && j.what() == Slow && j.isStalledAt(j.service, calls[len(calls)/2]):
 		return j.delayIn(calls)
@@ -214,7 +207,7 @@ func (j *judge) verdictOn(calls []*span) *verdict {
 }
 
 // failuresIn returns where the failures of some calls arise. The most common peer and outcome come first, because the
-// first vote for a place stands for all.
+// first vote for a place stands for all. Needed by TestUsualRefusalDoesNotSplitAnOutage.
 func (j *judge) failuresIn(calls []*span) (all []verdict) {
 	type ending struct {
 		address string
@@ -346,7 +339,8 @@ func (sm *sample) timesIn(p place, when func(*span) bool) (times []float64) {
 }
 
 // withCulprit decides whose fault lost time is. A longer wait between two services is the callee's, unless the
-// caller is short of CPU or has a bad network: then its other calls, or its own work, are slower too.
+// caller is short of CPU or has a bad network: then its other calls, or its own work, are slower too. Needed by
+// TestBlameForTime.
 func (j *judge) withCulprit(v verdict) verdict {
 	if stalled, ok := j.withStall(v); ok || v.Origin == Dependency {
 		return stalled

@@ -55,6 +55,7 @@ func (fl *fleet) readOutcome(s *span, of *spans.Span, sender rollups.Node) {
 }
 
 // failIfDropped fails a span without an answer if its caller has got a server's error in place of one.
+// Needed by TestKilledWorkerLeavesRequestsWithoutAnAnswer.
 func (s *span) failIfDropped() {
 	if s.isUnanswered && s.parent != nil && s.parent.code.IsServerError() {
 		s.outcome = derived.OutcomeFailed

@@ -200,7 +200,7 @@ func (e *episode) outlasts(whole *episode, steps []tally.Calls) bool {
 }
 
 // ownOrWhole gives the episodes that their parts do not explain to the whole operation, whose steps are given. It
-// drops those that are too small there.
+// drops those that are too small there. Needed by TestPartMustExplainItsFinding.
 func ownOrWhole(episodes []*episode, operation *subject, steps []tally.Calls) []*episode {
 	return slices.DeleteFunc(episodes, func(e *episode) bool {
 		if e.change().StandsOut(steps) {

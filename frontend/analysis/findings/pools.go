@@ -24,7 +24,7 @@ func (fl *fleet) drainsAmong(episodes []*episode) []*episode {
 }
 
 // withDrainedPool moves a verdict on the own time of a span to the database whose slow queries have begun with it. A
-// process that also accepts its requests late is stalled instead.
+// process that also accepts its requests late is stalled instead. Needed by TestLockBehindAPoolWithoutSpans.
 func (j *judge) withDrainedPool(v verdict) verdict {
 	call := v.at.delayedCall()
 	if call == nil || !call.callsStore {

@@ -126,7 +126,7 @@ func (fl *fleet) addWithWaits(sv *service, requests []*subject) {
 }
 
 // testedRepeats returns the repeats that show what the span around them lacks: a failure, or a route, as "GET /cart" does
-// within "GET". A rare route hardly shows among all others.
+// within "GET". A rare route hardly shows among all others. Needed by TestRoles.
 func (fl *fleet) testedRepeats(sv *service) (routes []*subject) {
 	for _, s := range sv.repeats {
 		isRequest := func(operation string) bool {
@@ -210,7 +210,7 @@ func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
 }
 
 // withoutYieldedErrors clears the errors of a series whose requests count with the refusal or the cancellation that another
-// layer records.
+// layer records. Needed by TestInnerSpansFailWithAScannersRefusals.
 func withoutYieldedErrors(series *rollups.Series) *rollups.Series {
 	if !series.Facts.Has(traffic.Replaced) || !series.Facts.Has(derived.Failed) {
 		return series
@@ -376,7 +376,7 @@ func (g *ranked) sidecars() map[string]string {
 }
 
 // goesOnAtProxy reports whether an application has merely lost most of its spans during a fall: its proxy shows that the
-// requests still succeed.
+// requests still succeed. Needed by TestRoles.
 func (fl *fleet) goesOnAtProxy(sv *service, e *episode) bool {
 	usual := fl.sumOf(sv.onlyAtProxy, e.inBaseline)
 	during := fl.sumOf(sv.onlyAtProxy, e.includes)

@@ -122,7 +122,7 @@ func (s *sampler) badCallsOf(e *episode) []*span {
 }
 
 // spreadOverTime returns up to maxJudgedCalls, oldest first. It keeps the calls of a trace together, because the harm
-// depends on how many of them a request has.
+// depends on how many of them a request has. Needed by TestSuccessAboveAFailedRequest.
 func spreadOverTime(calls []*span) []*span {
 	var traces [][]*span
 	places := map[trace.ID]int{}
@@ -153,7 +153,7 @@ func evenly[T any](list []T, n int) []T {
 }
 
 // unsampled returns the stretches of an episode that have bad calls, but hardly any of some sampled ones. A milder
-// fault may hide there.
+// fault may hide there. Needed by TestFaultsInOneOperation.
 func (fl *fleet) unsampled(e *episode, calls []*span) (stretches []*episode) {
 	if !fl.maySplit(e) {
 		return nil
@@ -189,7 +189,7 @@ func (fl *fleet) readableSteps(e *episode) (first, last int) {
 }
 
 // unreadTurns returns a few steps before and after the readable ones of a long episode, if its fault may have changed
-// there: it has paused, or another episode of its service has begun or ended.
+// there: it has paused, or another episode of its service has begun or ended. Needed by TestFaultsInOneOperation.
 func (fl *fleet) unreadTurns(e *episode) (stretches []*episode) {
 	steps := fl.line.tallies(nil, e.points)
 	isTurn := func(step int) bool {

@@ -73,7 +73,7 @@ func (fl *fleet) maySplit(e *episode) bool {
 	return fl.line.step == 1 && e.to-e.from >= changes.LastingSteps && !e.suspect && e.as != Creep && !e.isFailingJob()
 }
 
-// splitAll replaces each episode that has several faults in a row by one episode for each.
+// splitAll replaces each episode that has several faults in a row by one episode for each. Needed by TestFaultsInOneOperation.
 func (s *sampler) splitAll(ctx context.Context, episodes []*episode) ([]*episode, error) {
 	var long []*episode
 	cluesOf := map[*episode][]phases.Clue{}
@@ -212,6 +212,7 @@ func (r *Request) hasSettled(service string, pause phases.Handover) bool {
 }
 
 // findHandovers adds the handovers of an episode to s.handovers, if its trouble arises in its own service.
+// Needed by TestCustomersStayApart.
 func (s *sampler) findHandovers(ctx context.Context, e *episode, clues []phases.Clue) error {
 	c := s.fleet.cutterFor(e)
 	if len(c.Stints(clues)) == 1 {

@@ -146,17 +146,6 @@ func TestRepeatedQueryBesideAnotherFault(t *testing.T) {
 	}
 }
 
-func TestSecondOperationFailsWithinAMinute(t *testing.T) {
-	for message, want := range map[string]string{"no rate": "errors api own -5..", "nil map": "errors api own -4..; errors api own -5.."} {
-		newWorld(t).run(20, 60, func(m, i int) *step {
-			if i%3 == 0 {
-				return behindWeb(named("list", server("api", 10)).failing(m >= -4 || m == -5 && i >= 20, "no rate"))
-			}
-			return behindWeb(named("get", server("api", 10)).failing(m >= -4, message))
-		}).expect(true, want)
-	}
-}
-
 func TestOldPauseOfAKnownIncidentIsNotComparedAgain(t *testing.T) {
 	ago := func(minutes time.Duration) time.Time { return now.Add(-minutes * time.Minute) }
 	lasting := &Finding{Service: "pay", Since: ago(40).UnixMilli()}

@@ -40,6 +40,8 @@
 //
 // # Rules that the manual leaves out
 //
+// Keep a rule of blame or an excuse only while a test or a score needs it. "Needed by" names a test that fails without it.
+//
 //   - Latency, errors and replies are compared with the last 60 normal minutes, and counts with the last 30. Gradual
 //     slowdowns, hourly and daily jobs, and silences of up to a day are found in the last 7 days, by the hour.
 //   - A change recurs if it happened within 10 minutes of the same time, at 70 % of its size. Errors must have happened
@@ -157,7 +159,6 @@ func (f *finder) detect(ctx context.Context, read *fleet, withAttributes bool) (
 func (f *finder) sift(ctx context.Context, fl *fleet, detected []*episode, fired []*conditions.Condition, withTraces bool) []*episode {
 	episodes := fl.withFiring(detected, fired)
 	episodes = fl.withoutRetired(episodes)
-	episodes = withoutRepairs(episodes)
 	episodes = f.withoutMoved(ctx, fl, episodes)
 	episodes = f.withCheckableSuspects(episodes, withTraces)
 	episodes, cut := f.clearest(episodes)
@@ -171,7 +172,7 @@ func (f *finder) sift(ctx context.Context, fl *fleet, detected []*episode, fired
 // siftRoughly is sift for sightings. No traces will overrule its guesses.
 func (f *finder) siftRoughly(ctx context.Context, fl *fleet, detected []*episode, fired []*conditions.Condition) []*episode {
 	episodes := fl.withFiring(detected, fired)
-	episodes = withoutRepairs(withoutSuspects(episodes))
+	episodes = withoutSuspects(episodes)
 	episodes = f.withoutMoved(ctx, fl, episodes)
 	episodes, _ = f.clearest(episodes)
 	fl.guessOrdinary(episodes)
@@ -200,7 +201,6 @@ func (f *finder) link(ctx context.Context, fl *fleet, judged []*traced, withSpan
 	strays, episodes := linkStrays(episodes)
 	episodes = fl.withoutCallersWaits(episodes)
 	episodes = fl.anchor(episodes)
-	linkTimeouts(episodes)
 	newGraph(fl).link(episodes)
 	fl.markPoolWaits(episodes)
 	episodes = append(episodes, strays...)

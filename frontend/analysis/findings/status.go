@@ -98,6 +98,7 @@ func (fl *fleet) refusedCalls(edges []rollups.Series) map[identity][]rollups.Poi
 }
 
 // addRefusals adds a subject for each dependency that refuses calls. A service shows its refusals in its own operations.
+// Needed by TestOutcomes.
 func (fl *fleet) addRefusals(refused map[identity][]rollups.Point) {
 	for _, peer := range slices.Clone(fl.subjects) {
 		if refused[peer.identity] == nil {
@@ -168,6 +169,7 @@ func (fl *fleet) statusSubjects(series []codedSeries, from int) (subjects []*sub
 
 // isCatchAll reports whether an operation has hardly any calls but the refused ones, from a step on. Frameworks give
 // one name to the calls that match no route. Their share only shows among all calls of the service.
+// Needed by TestStraysAndBrokenRoutes.
 func (fl *fleet) isCatchAll(operation *subject, refused *rollups.Series, from int) bool {
 	isExamined := func(step int) bool { return step >= from }
 	all := fl.sumOf(operation.points, isExamined)

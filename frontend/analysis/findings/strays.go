@@ -77,7 +77,7 @@ type balance struct {
 	sigma float64
 }
 
-// balanceOf returns the balance of some calls that include those of an episode.
+// balanceOf returns the balance of some calls that include those of an episode. Needed by TestBrokenRouteInAnUnfinishedMinute.
 func (fl *fleet) balanceOf(e *episode, c changes.Counts) balance {
 	var levels []float64 // an earlier surge hardly moves their median
 	for _, step := range e.baselineSteps[max(len(e.baselineSteps)-changes.MinCountSteps, 0):] {
@@ -102,7 +102,7 @@ func (fl *fleet) balanceOf(e *episode, c changes.Counts) balance {
 }
 
 // dispersionOf returns the variance of some sorted counts as a multiple of their median. It uses absolute deviations,
-// which one odd step moves less than squares.
+// which one odd step moves less than squares. Needed by TestFewRefusedUsersAreNoStrays.
 func dispersionOf(c changes.Counts, levels []float64) float64 {
 	median := levels[len(levels)/2]
 	var deviation float64
@@ -140,7 +140,7 @@ func (b balance) comesOnTop() bool {
 }
 
 // knownShare returns the share of the refused calls of an episode whose paths are like those that the service answered
-// before. It is 1 if the paths do not tell.
+// before. It is 1 if the paths do not tell. Needed by TestStraysAndBrokenRoutes.
 func (f *finder) knownShare(ctx context.Context, fl *fleet, e *episode) (float64, error) {
 	refused, err := f.readRoutes(ctx, fl.badSpans(e), periodOf(fl.readableOf(e)))
 	if err != nil || len(refused) == 0 {
@@ -197,6 +197,7 @@ func (fl *fleet) isStray(entry *span) bool {
 
 // unmarkNeededCalls clears episode.stray where requests fail or are turned away with the refused calls. A service that
 // begins to make a further call also adds it on top of the usual ones.
+// Needed by TestRefusedCallThatFailsRequestsIsNoStray and TestForwardedRefusalsPageOnce.
 func unmarkNeededCalls(episodes []*traced) {
 	for _, e := range episodes {
 		if !e.stray {

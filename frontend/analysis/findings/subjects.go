@@ -553,6 +553,7 @@ func (fl *fleet) countEpisodes(sv *service, least float64) []*episode {
 }
 
 // wasRenamed reports whether new operations have taken over the calls that an operation has lost.
+// Needed by TestRenamedOperationThatFailsAsBefore.
 func (fl *fleet) wasRenamed(sv *service, e *episode) bool {
 	var taken float64
 	for _, s := range sv.operations {

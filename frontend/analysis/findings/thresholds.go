@@ -192,13 +192,9 @@ const (
 
 // Stage fold: groups and harm.
 
-const (
-	// Two operations of a service have a fault each if one stayed healthy for minHeadStart steps of the other's trouble,
-	// in which it would have had a telling number of bad calls. That is a whole step, less the error of its estimate.
-	minHeadStart = 0.75
-	// Less is enough if their errors differ. It is not zero, because one fault can break each operation in its own way.
-	minHeadStartOfOtherError = 0.4
-)
+// Two operations of a service have a fault each if one stayed healthy for minHeadStart steps of the other's trouble,
+// in which it would have had a telling number of bad calls. That is a whole step, less the error of its estimate.
+const minHeadStart = 0.75
 
 // A stall of a machine lasts up to a minute, so the middle half of its slow calls takes up to momentSeconds.
 const momentSeconds = 30

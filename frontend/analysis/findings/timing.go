@@ -17,7 +17,7 @@ func (e *episode) touches(o *episode) bool { return e.start() <= o.reach() && o.
 func (e *episode) overlaps(o *episode) bool { return e.touches(o) && !e.follows(o) && !o.follows(e) }
 
 // follows reports whether e begins as o ends. A count may change that late and still be an effect, as when a consumer
-// catches up.
+// catches up. Needed by TestBadVersionBesideAnOutage.
 func (e *episode) follows(o *episode) bool {
 	goesOn := e.to > o.to || e.ongoing
 	return !e.isCount() && !o.isCount() && !o.ongoing && goesOn && e.start() >= o.to-1 && e.start() > o.start()+1
@@ -32,7 +32,7 @@ func (e *episode) reach() int {
 }
 
 // areTwoFaults reports whether two episodes in one place and time have nothing to do with each other. They must touch
-// different requests, and differ in their kind or their start.
+// different requests, and differ in their kind or their start. Needed by TestOneFaultOrTwo.
 func (fl *fleet) areTwoFaults(a, b *linked) bool {
 	isSudden := func(e *linked) bool { return !e.isCount() && e.as != Creep }
 	isOwnWork := func(e *linked) bool { return e.dependency.Name == "" && e.callee.Name == "" }
@@ -57,6 +57,7 @@ func (e *traced) differsInKind(o *traced) bool {
 
 // isBesideRepeats reports whether e is another fault than an episode of more calls for each request. A count has neither
 // routes nor traces, so e is compared with the operations that those calls have made slow.
+// Needed by TestRepeatedQueryBesideAnotherFault.
 func (fl *fleet) isBesideRepeats(e, repeats *linked, all []*linked) bool {
 	if repeats.what() != Calls || e.verdict == nil {
 		return false
@@ -69,6 +70,7 @@ func (fl *fleet) isBesideRepeats(e, repeats *linked, all []*linked) bool {
 }
 
 // beganApart reports whether the subject of one episode was clearly healthy while that of the other was not.
+// Needed by TestFaultsThatOverlapInOneService.
 func (fl *fleet) beganApart(a, b *traced) bool {
 	earlier := fl.onsetOf(a.episode)
 	later := fl.onsetOf(b.episode)
@@ -76,11 +78,7 @@ func (fl *fleet) beganApart(a, b *traced) bool {
 		earlier, later = later, earlier
 	}
 	headStart := later.at - earlier.at
-	least := float64(minHeadStart)
-	if a.service == b.service && a.wording != "" && b.wording != "" && a.wording != b.wording {
-		least = minHeadStartOfOtherError
-	}
-	return later.isAbrupt && headStart >= least && headStart*later.badPerStep >= phases.TellingCalls
+	return later.isAbrupt && headStart >= minHeadStart && headStart*later.badPerStep >= phases.TellingCalls
 }
 
 // sharesTracesWith reports whether most sampled calls of one episode are above or below those of the other.

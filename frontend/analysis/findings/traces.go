@@ -179,7 +179,7 @@ func (s *span) failsEntry() bool {
 func (s *span) failsRequest() bool { return s.failed && (s.decides || s.endsRequest) && !s.isMadeGood }
 
 // holdsUpEntry reports whether the end of a span decides when its entry point ends: no call that runs beside it, or
-// beside one of its ancestors, ends later.
+// beside one of its ancestors, ends later. Needed by TestHarmIsThatOfRequests.
 func (s *span) holdsUpEntry() bool {
 	for ; s.awaited; s = s.parent {
 		outlasts := func(o *span) bool {
@@ -419,6 +419,7 @@ func markRequest(all []span, list []spans.Span) {
 }
 
 // adoptOrphans joins the parts of a trace between which a proxy has sent no span, or the calls would seem unanswered.
+// Needed by TestParentThatNeverArrives.
 func adoptOrphans(all []span) {
 	list := forOrigins(all)
 	for i := range all {
@@ -575,6 +576,7 @@ func (s *span) placeOfOwnTime() place {
 }
 
 // missedCallee reports whether a span is a request that a proxy has failed, with no other span for the call that it names.
+// Needed by TestBlameInAMesh.
 func (s *span) missedCallee() bool {
 	isAlone := s.proxy && s.kind == kindServer && s.failed && len(s.children) == 0
 	return isAlone && !s.isOwnReply && s.address.Key == dialect.ProxyCallee && dialect.CalleeIn(s.address.Value) != ""

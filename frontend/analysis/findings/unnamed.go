@@ -3,7 +3,6 @@ package findings
 import (
 	"slices"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings/changes"
 	"github.com/clewtrace/clew/frontend/analysis/findings/tally"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -12,11 +11,12 @@ import (
 // baseline. Nor has one that a faulty release has added or renamed. Their share shows among all calls of the service.
 
 // addUnnamedFailures adds a subject for all calls of a service, if one of its operations has never been healthy.
+// Needed by TestOutcomes.
 func (fl *fleet) addUnnamedFailures(sv *service) {
 	var unnamed []rollups.Point
 	for _, s := range sv.operations {
 		hasOthers := slices.ContainsFunc(s.points, func(p rollups.Point) bool { return p.Errors < p.Calls })
-		if s.entry && !s.wrapper && (!hasOthers || fl.failsFromTheStart(sv, s)) {
+		if s.entry && !s.wrapper && !hasOthers {
 			unnamed = append(unnamed, s.points...)
 		}
 	}
@@ -26,26 +26,6 @@ func (fl *fleet) addUnnamedFailures(sv *service) {
 	all := fl.allEntries(sv.whole.service)
 	all.unnamed = unnamed
 	fl.subjects = append(fl.subjects, all)
-}
-
-// failsFromTheStart reports whether an operation is new, and has had its failures before it could get a baseline.
-func (fl *fleet) failsFromTheStart(sv *service, s *subject) bool {
-	if !s.hasErrors() {
-		return false
-	}
-	calls := fl.line.countsOf(s).Calls
-	first := tally.FirstPositive(calls)
-	missed := tally.Mean(calls[first:]) * float64(first-tally.FirstPositive(sv.requests.Calls))
-	if missed < changes.MinBaselineCalls { // it may only be rare
-		return false
-	}
-	to := min(first+changes.MinBaselineSteps, len(calls))
-	for to < len(calls) && tally.Total(calls[:to]) < changes.MinBaselineCalls {
-		to++
-	}
-	early := fl.sumOf(s.points, func(step int) bool { return step < to })
-	all := fl.sumOf(s.points, func(int) bool { return true })
-	return changes.ErrorFactor*early.Share(tally.Failed) >= all.Share(tally.Failed)
 }
 
 // clearOtherFaults empties the steps of such a subject in which only its other operations have a fault. A fault just

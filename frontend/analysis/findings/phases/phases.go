@@ -161,7 +161,7 @@ func CoreOf(phase []Clue) []Clue {
 }
 
 // sparesVersions reports whether some clues are about the calls of one version to a dependency, while others are about
-// more versions. Another error is then another fault, even without a pause.
+// more versions. Another error is then another fault, even without a pause. Needed by TestBadVersionBesideAnOutage.
 func sparesVersions(some, others []Clue) bool {
 	at := some[len(some)/2]
 	if at.Version == "" || !at.InDependency {

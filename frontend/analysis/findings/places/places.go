@@ -40,6 +40,7 @@ func (p Place) lacksNamesOf(o Place) bool {
 
 // Completed returns for each of some places the one with all names that are known of its node. Often a Collector adds the
 // node to all spans, but only some SDKs detect the zone or the cluster. A node that fits two others stays as it is.
+// Needed by TestCompleted.
 func Completed(all []Place) map[Place]Place {
 	completed := map[Place]Place{}
 	namesakes := map[string][]Place{}
@@ -204,7 +205,7 @@ func Blame(services []*Service) (best *Verdict) {
 }
 
 // blameOneOfSeveral is for bad nodes that share the bad calls, so that none has most. It sets one aside on which enough
-// services clearly suffer, and compares the others.
+// services clearly suffer, and compares the others. Needed by TestBlame.
 func blameOneOfSeveral(services []*Service) *Verdict {
 	all := candidates(services)
 	at := slices.IndexFunc(all, func(p Place) bool { return p.Node != "" && p.isSuspectAmong(services) })
@@ -238,7 +239,7 @@ func (p Place) isSuspectAmong(services []*Service) bool {
 }
 
 // addLesserWitnesses adds the services that clearly suffer in a blamed place, but as much elsewhere, as on a second bad
-// node. They prove nothing, but their teams must be told.
+// node. They prove nothing, but their teams must be told. Needed by TestServiceOnTwoBadNodesIsListed.
 func (v *Verdict) addLesserWitnesses(services []*Service) {
 	for _, s := range services {
 		w := s.Testify(v.Place, v.Witnesses[0].Trouble)
@@ -250,6 +251,7 @@ func (v *Verdict) addLesserWitnesses(services []*Service) {
 }
 
 // unreachableAmong returns the testimonies of the services that may have lost a pod which still gets calls.
+// Needed by TestBlame.
 func unreachableAmong(services []*Service) (all []Testimony) {
 	for _, s := range services {
 		for _, p := range candidates([]*Service{s}) {
@@ -263,7 +265,7 @@ func unreachableAmong(services []*Service) (all []Testimony) {
 }
 
 // narrow moves the blame from a zone to the node that has its trouble. If calls stay within their zone, callers suffer on
-// all its nodes. So only the witnesses decide that call no other.
+// all its nodes. So only the witnesses decide that call no other. Needed by TestBlame.
 func (v *Verdict) narrow() {
 	trouble := v.Witnesses[0].Trouble
 	var deepest []*Service
