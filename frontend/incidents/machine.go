@@ -134,7 +134,7 @@ func (r *record) returnsAs(f *findings.Finding, o *observation) bool {
 	switch {
 	case !mayReturn || r.PartOf != "" || r.Finding.Until == 0 || pause < -precision:
 		return false
-	case (r.Provisional || f.Provisional) && r.sharesCondition(f): // neither says enough to tell two faults apart
+	case r.isOpen() && (r.Provisional || f.Provisional) && r.sharesCondition(f): // they cannot be told apart, and must not page twice
 		return true
 	}
 	isBeforeAllClear := r.hasOpenCondition() || r.sharesCondition(f)
