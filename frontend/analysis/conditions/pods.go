@@ -42,6 +42,8 @@ type podRates struct {
 	// expected is the stored requests that it should have during the fall. isProbed is set if it answers probes then.
 	expected float64
 	isProbed bool
+	// isOld is set if it had requests even before the minutes of before.
+	isOld bool
 }
 
 type podCounts map[rollups.Node]map[pod]podRates
@@ -50,7 +52,8 @@ type podCounts map[rollups.Node]map[pod]podRates
 func (h *hangCheck) readPods(ctx context.Context, withFirst bool) (podCounts, error) {
 	all := podCounts{}
 	during := h.whole()
-	windows := []minutes{h.before, during}
+	earlier := minutes{h.before.from - thinMinutes, h.before.from}
+	windows := []minutes{earlier, h.before, during}
 	if first := (minutes{h.fall.From + 2, h.fall.From + 4}); withFirst && first.to < during.to {
 		windows = append(windows, first)
 	}
@@ -75,6 +78,8 @@ func (h *hangCheck) readPods(ctx context.Context, withFirst bool) (podCounts, er
 				rates.isProbed = true
 			case typeOf(&s.Key) != Operation:
 				continue
+			case in == earlier:
+				rates.isOld = true
 			case in == during:
 				rates.during += s.Points[0].Calls / in.length()
 			case in != h.before:
@@ -96,17 +101,24 @@ func (h *hangCheck) readPods(ctx context.Context, withFirst bool) (podCounts, er
 type podLoss struct {
 	Hang
 	silent, rest float64
-	// left is the requests that the rest still finishes. answers is set if a silent pod answers probes.
-	left    float64
-	answers bool
+	// left is the requests that the rest still finishes, and taken what its new pods have gained. answers is set if a
+	// silent pod answers probes.
+	left, taken float64
+	answers     bool
 }
 
 func (all podCounts) lossOf(n rollups.Node) podLoss {
 	loss := podLoss{Service: n, AreSilent: true}
+	typical := all.typicalDuring(n)
 	for p, rates := range all[n] {
-		if p.name == "" || rates.expected < minHanging || max(rates.atFirst, rates.during) > leftShare*rates.before {
+		// A pod that is only back at the rate of the others has had a burst before.
+		isSilent := max(rates.atFirst, rates.during) <= leftShare*rates.before && rates.during <= typical/2
+		if p.name == "" || rates.expected < minHanging || !isSilent {
 			loss.rest += rates.before - rates.during
 			loss.left += rates.during
+			if !rates.isOld {
+				loss.taken += rates.during - rates.before
+			}
 			continue
 		}
 		loss.silent += rates.before - rates.during
@@ -118,10 +130,26 @@ func (all podCounts) lossOf(n rollups.Node) podLoss {
 	return loss
 }
 
+// typicalDuring returns the median rate of a service's pods that have not fallen silent, or 0.
+func (all podCounts) typicalDuring(n rollups.Node) float64 {
+	var working []float64
+	for _, rates := range all[n] {
+		if rates.during > leftShare*rates.before {
+			working = append(working, rates.during)
+		}
+	}
+	if len(working) == 0 {
+		return 0
+	}
+	slices.Sort(working)
+	return working[len(working)/2]
+}
+
 // isOfPods reports whether some pods are silent while the others go on as before. If orphans have shown the
 // hang already, it is enough that the others have not taken over.
 func (l *podLoss) isOfPods(hasOrphans bool) bool {
-	return l.Pods != nil && l.left > max(l.rest, 0) && (math.Abs(l.rest) <= l.silent/2 || hasOrphans && l.rest > -l.silent)
+	goOn := math.Abs(l.rest) <= l.silent/2 && l.taken <= l.silent/2 // in the sum, a dip can hide what a rollout has moved
+	return l.Pods != nil && l.left > max(l.rest, 0) && (goOn || hasOrphans && l.rest > -l.silent)
 }
 
 // silent returns the hang that silent pods show, or nil. It takes a second sign: orphans, probes that the pods still

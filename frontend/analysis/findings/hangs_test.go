@@ -95,6 +95,16 @@ func TestWhatOnlyLooksLikeAHangPagesNobody(t *testing.T) {
 		"demand falls, and orphans are usual": {root: func(m, i int) *step {
 			return pick(i < 20, server("web", 5, query(2)).open(true), pick(m >= from && i%2 == 0, nil, server("web", 5, query(2))))
 		}},
+		"a pod is replaced as demand falls": {root: func(m, i int) *step {
+			pod := pick(m >= from && i%3 == 0, 3, i%3)
+			return pick(m >= from && i >= 42, nil, waitingFor(false, server("cart", 5).inPod("cart", pod)))
+		}},
+		"demand falls after a burst in one pod": {root: func(m, i int) *step {
+			if m == from-3 && i == 0 {
+				return job("report", repeated(600, func() *step { return client(0.01, server("cart", 0.1).inPod("cart", 0)) })...)
+			}
+			return pick(m >= from && i >= 42, nil, waitingFor(false, server("cart", 5).inPod("cart", i%3)))
+		}},
 		"a pod is removed": {root: func(m, i int) *step {
 			return waitingFor(false, server("cart", 5).inPod("cart", i%pick(m >= from, 2, 3)))
 		}},
