@@ -55,7 +55,7 @@ func TestCostsOnASlowBucket(t *testing.T) {
 			{"errors, day", s.page(day, errorsPage), "storefront", 13, 11500},
 			{"service, hour", s.page(hour, servicePage), "storefront", 10, 950},
 			{"service, day", s.page(day, servicePage), "storefront", 9, 4000},
-			{"versions with release checks", s.page(day, []string{"versions?service=storefront"}), "verdict", 24, 5000},
+			{"versions with release checks", s.page(day, []string{"versions?service=storefront"}), "verdict", 12, 2900},
 		} {
 			s.restart()
 			s.checkCost(q)
