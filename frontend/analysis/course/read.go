@@ -87,7 +87,7 @@ func (r Reader) Grows(ctx context.Context, search string, within storage.TimeRan
 	return grow(slices.DeleteFunc(medians, func(seconds float64) bool { return seconds == 0 })), err
 }
 
-// grow wants each rise to have a third of its even share of the whole, which a sudden step does not give.
+// grow wants each rise to be near its even share of the whole, which a sudden step does not give.
 func grow(values []float64) bool {
 	if len(values) < growthParts {
 		return false
@@ -98,9 +98,15 @@ func grow(values []float64) bool {
 	}
 	whole := levels[growthParts-1] - levels[0]
 	for i, level := range levels[1:] {
-		if level-levels[i] < whole/(growthParts-1)/3 {
+		if rise, even := level-levels[i], whole/(growthParts-1); rise < even/3 || rise > 2.5*even {
 			return false
 		}
 	}
-	return whole >= math.Log(leastGrowth)
+	// The medians of few calls scatter so much that any order of them looks like a large rise.
+	var moves []float64
+	for i, v := range values[1:] {
+		moves = append(moves, math.Abs(math.Log(v/values[i])))
+	}
+	slices.Sort(moves)
+	return whole >= max(math.Log(leastGrowth), 3*moves[len(moves)/2])
 }

@@ -143,8 +143,7 @@ func (c *check) examine(ctx context.Context, r *Reason, h *history) (*excuse, er
 	case isLater:
 		e.why = "it began after the version had run well, at " + clockOf(e.during.from)
 		e.allowsPass = isOver && cause != "" && h.later >= convincing
-		isSoon := e.during.from.Time().Sub(c.now.warm.Time()) < course.Soon
-		isOwn = cause == "" && isSoon && (!h.isYoung() || h.later < convincing)
+		isOwn = cause == "" && h.isSoon(c.now) && (!h.isYoung() || h.later < convincing)
 	case cause == oneCustomer:
 		e.allowsPass = isOver
 	case cause == aDependency && isOver:
@@ -187,7 +186,7 @@ const (
 	beforeVersion
 )
 
-// findGrowth looks at the time before the trouble, in which a leak may show. Slow calls may also be the leak itself.
+// findGrowth looks at the time before the trouble, in which a leak may show. Slow calls that begin soon may be the leak itself.
 func (c *check) findGrowth(ctx context.Context, r *Reason, h *history) (growth, error) {
 	operation := ""
 	if r.clearest != nil {
@@ -198,7 +197,7 @@ func (c *check) findGrowth(ctx context.Context, r *Reason, h *history) (growth, 
 	}
 	run := period{c.now.warm, c.now.whole.to}.within()
 	found, err := grows(c.now, storage.TimeRange{Start: run.Start, End: h.Time(h.trouble.From)})
-	if !found && err == nil && r.Of == "latency" {
+	if !found && err == nil && r.Of == "latency" && h.isSoon(c.now) {
 		found, err = grows(c.now, run)
 	}
 	if !found || err != nil {
@@ -212,6 +211,10 @@ func (c *check) findGrowth(ctx context.Context, r *Reason, h *history) (growth, 
 }
 
 func (h *history) tickOf(m rollups.Minute) int { return h.TickAt(uint64(m.Time().UnixNano())) }
+
+func (h *history) isSoon(version *Side) bool {
+	return h.Time(h.trouble.From) < uint64(version.warm.Time().Add(course.Soon).UnixNano())
+}
 
 // isYoung reports whether the trouble is too short to show its cause, or whom it will hit.
 func (h *history) isYoung() bool {

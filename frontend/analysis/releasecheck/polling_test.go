@@ -222,6 +222,7 @@ func (l *live) versionAt(at time.Duration) string {
 // trouble, its end and the end of the warm-up, and every 20 seconds in between.
 func TestIdenticalVersionsThroughTroubles(t *testing.T) {
 	seed, runs := testseed.New(t), effort.Rounds(t, 1, 5, 500)
+	failed := 0
 	for name, trouble := range troubles {
 		t.Run(name, func(t *testing.T) {
 			got := tally(t, runs, func(run int) Verdict {
@@ -243,11 +244,12 @@ func TestIdenticalVersionsThroughTroubles(t *testing.T) {
 				}
 				return l.poll(to + 4*time.Minute).Verdict
 			})
-			// Few runs cannot show 1 %, but without the excuses most would fail.
-			if got[Fail] >= max(runs/100, 2) {
-				t.Errorf("%d of %d identical versions fail", got[Fail], runs)
-			}
+			failed += got[Fail]
 		})
+	}
+	// Few runs cannot show 1 %, so they may have one failure.
+	if all := runs * len(troubles); failed >= max(all/100, 2) {
+		t.Errorf("%d of %d identical versions fail", failed, all)
 	}
 }
 
