@@ -94,7 +94,8 @@ func (f *finder) joinHangs() {
 			isFall := o.Kind == Silent || o.Kind == Traffic && o.Now < o.Before
 			blamed := cmp.Or(o.Dependency, o.Service)
 			isOnTheWay := o.Incident == p.Incident || o.Origin == Wait && blamed == c.Service || o.Origin == "" && slices.Contains(c.Hang.Callers, blamed)
-			if !isAlike || !isOnTheWay && !(isFall && slices.Contains(f.judged.Involved, o.Service)) {
+			isBehind := isFall && slices.Contains(f.judged.Involved, o.Service)
+			if !isAlike || !isOnTheWay && !isBehind {
 				return false
 			}
 			o.named = o.Services()
