@@ -97,14 +97,19 @@ func (c *check) findExcuse(ctx context.Context, r *Reason) (*excuse, error) {
 	if e != nil || err != nil {
 		return e, err
 	}
-	if r.Of == "calls" { // they may be retries
-		h.badCall = spans.Failed()
+	// The calls of all operations tell more exactly when a trouble began, and whom it hits.
+	var wider symptom
+	switch {
+	case r.Of == "calls": // they may be retries
+		wider = c.making(spans.Failed())
+	case h.badCall != "":
+		wider = c.making(h.badCall)
+	case r.Of == "errors" && r.Operation != "" && h.trouble.Bad < manyCalls:
+		all := *r
+		all.Operation = ""
+		wider = symptom{now: c.searchesOf(c.now, &all), before: c.searchesOf(c.before, &all)}
 	}
-	if h.badCall == "" {
-		return nil, nil
-	}
-	// The calls of all operations tell more exactly when a dependency got worse.
-	if h, err = c.readHistory(ctx, c.making(h.badCall)); err != nil {
+	if h, err = c.readHistory(ctx, wider); err != nil {
 		return nil, err
 	}
 	return c.examine(ctx, r, h)
@@ -144,7 +149,7 @@ func (c *check) examine(ctx context.Context, r *Reason, h *history) (*excuse, er
 		e.why = "it began after the version had run well, at " + clockOf(e.during.from)
 		e.allowsPass = isOver && cause != "" && h.later >= convincing
 		isOwn = cause == "" && h.isSoon(c.now) && (!h.isYoung() || h.later < convincing)
-	case cause == oneCustomer:
+	case cause == oneCustomer, cause == addedCalls:
 		e.allowsPass = isOver
 	case cause == aDependency && isOver:
 		e.why, e.allowsPass = "it has ended by itself", true

@@ -118,7 +118,7 @@ func (h *history) findCustomer(bad, good traits) (spans.Customer, bool) {
 // those it is enough that the good calls go on. What has begun with the version may be the retries of its clients.
 func (h *history) comesOnTop(areRefused bool) bool {
 	t := h.trouble
-	if h.later < t.Doubtful() {
+	if h.later < t.Doubtful()/2 { // the added calls are evidence too
 		return false
 	}
 	from := h.TickAt(h.Time(t.From) - max(aroundTrouble, h.Time(t.To)-h.Time(t.From)))
@@ -128,7 +128,7 @@ func (h *history) comesOnTop(areRefused bool) bool {
 	expected := ratio * earlier.Calls
 	margin := max(ruledOutAt*math.Sqrt(expected*(1+ratio)), trafficDrift*expected)
 	added := during.Calls - expected
-	return added > max(margin, t.Bad/2) || areRefused && t.Bad-added <= margin
+	return added > max(margin, t.Bad/2) || areRefused && h.later >= t.Doubtful() && t.Bad-added <= margin
 }
 
 // isCall returns the condition for the calls that the service makes. A wait for its own pool is none.

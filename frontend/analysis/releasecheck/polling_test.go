@@ -2,6 +2,7 @@ package releasecheck
 
 import (
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -46,6 +47,11 @@ const (
 	// exportEvery is how often an SDK sends its spans.
 	exportEvery = 5 * time.Second
 )
+
+// randomOf returns the same numbers for a run, whatever runs before it.
+func randomOf(seed uint64, name string, run int) *rand.Rand {
+	return rand.New(rand.NewPCG(seed, uint64(crc32.ChecksumIEEE([]byte(name)))<<32+uint64(run)))
+}
 
 func between(rng *rand.Rand, from, to time.Duration) time.Duration {
 	return from + time.Duration(rng.Int64N(int64(to-from)))
@@ -226,7 +232,7 @@ func TestIdenticalVersionsThroughTroubles(t *testing.T) {
 	for name, trouble := range troubles {
 		t.Run(name, func(t *testing.T) {
 			got := tally(t, runs, func(run int) Verdict {
-				rng := rand.New(rand.NewPCG(seed, uint64(run<<8+len(name))))
+				rng := randomOf(seed, name, run)
 				from := between(rng, -2*time.Minute, 15*time.Minute)
 				to := max(from, time.Minute) + between(rng, time.Minute, 4*time.Minute)
 				l := newLive(t, rng, to+4*time.Minute)
@@ -293,7 +299,7 @@ func TestBadVersionsThroughTroubles(t *testing.T) {
 	for name, defect := range defects {
 		t.Run(name, func(t *testing.T) {
 			got := tally(t, runs, func(run int) Verdict {
-				rng := rand.New(rand.NewPCG(seed, uint64(run<<8+len(name))))
+				rng := randomOf(seed, name, run)
 				l := newLive(t, rng, until)
 				l.change(0, until, func(v *visit) {
 					if v.version == "2" {
