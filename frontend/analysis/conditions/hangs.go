@@ -208,7 +208,7 @@ func (h *hangCheck) check(ctx context.Context, least float64) (*Hang, error) {
 		return nil, err
 	}
 	pods, err := h.readPods(ctx, len(orphans) == 0 && h.known == nil) // orphans are enough without them
-	hang := pods.silent(h.node(), len(orphans) > 0)
+	hang := pods.silent(h.node(), len(orphans) > 0, least/h.during.length())
 	if len(orphans) == 0 {
 		return hang, err
 	}

@@ -1,6 +1,7 @@
 package conditions
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math"
@@ -42,8 +43,15 @@ type podRates struct {
 	// expected is the stored requests that it should have during the fall. isProbed is set if it answers probes then.
 	expected float64
 	isProbed bool
-	// isOld is set if it had requests even before the minutes of before.
-	isOld bool
+	// earlier is the rate in the minutes that precede those of before. It is 0 for a new pod.
+	earlier float64
+}
+
+// isSilent reports whether a pod has lost its steady requests, and not only a burst. typical is the rate of its peers.
+func (r podRates) isSilent(typical float64) bool {
+	steady := min(r.before, cmp.Or(r.earlier, r.before))
+	isBusy := steady > 0 && r.expected*steady/r.before >= minHanging
+	return isBusy && max(r.atFirst, r.during) <= leftShare*steady && r.during <= typical/2
 }
 
 type podCounts map[rollups.Node]map[pod]podRates
@@ -79,7 +87,7 @@ func (h *hangCheck) readPods(ctx context.Context, withFirst bool) (podCounts, er
 			case typeOf(&s.Key) != Operation:
 				continue
 			case in == earlier:
-				rates.isOld = true
+				rates.earlier += s.Points[0].Calls / in.length()
 			case in == during:
 				rates.during += s.Points[0].Calls / in.length()
 			case in != h.before:
@@ -111,12 +119,10 @@ func (all podCounts) lossOf(n rollups.Node) podLoss {
 	loss := podLoss{Service: n, AreSilent: true}
 	typical := all.typicalDuring(n)
 	for p, rates := range all[n] {
-		// A pod that is only back at the rate of the others has had a burst before.
-		isSilent := max(rates.atFirst, rates.during) <= leftShare*rates.before && rates.during <= typical/2
-		if p.name == "" || rates.expected < minHanging || !isSilent {
+		if p.name == "" || !rates.isSilent(typical) {
 			loss.rest += rates.before - rates.during
 			loss.left += rates.during
-			if !rates.isOld {
+			if rates.earlier == 0 {
 				loss.taken += rates.during - rates.before
 			}
 			continue
@@ -154,7 +160,8 @@ func (l *podLoss) isOfPods(hasOrphans bool) bool {
 
 // silent returns the hang that silent pods show, or nil. It takes a second sign: orphans, probes that the pods still
 // answer, or a service without silent pods that lacks the same requests. For a callee's pods that is the entry.
-func (all podCounts) silent(entry rollups.Node, hasOrphans bool) *Hang {
+// Those must lack at least some requests a minute, because among many thin pods one is always silent by chance.
+func (all podCounts) silent(entry rollups.Node, hasOrphans bool, least float64) *Hang {
 	own := all.lossOf(entry)
 	isSure := hasOrphans || own.answers
 	var worst podLoss
@@ -168,7 +175,7 @@ func (all podCounts) silent(entry rollups.Node, hasOrphans bool) *Hang {
 	switch {
 	case own.isOfPods(hasOrphans) && isSure:
 		return &own.Hang
-	case own.Pods == nil && worst.Pods != nil:
+	case own.Pods == nil && worst.Pods != nil && (hasOrphans || worst.silent >= least):
 		return &worst.Hang
 	}
 	return nil
