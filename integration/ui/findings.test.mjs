@@ -29,7 +29,7 @@ test('a dead worker is the worst news on the start page and on its own', async (
   const cards = page.locator('.finding');
   await cards.first().getByRole('link', { name: 'A trace from before' }).waitFor();
   assert.match(await cards.first().innerText(), /^audit-worker is silent since/);
-  await cards.filter({ hasText: /[Cc]alls to renderer have \d+ ms more network or queue time/ }).getByText(/requests of \d+ customers took \d+ ms longer/).waitFor();
+  await cards.filter({ hasText: /[Cc]alls to renderer have \d+ ms more network or queue time/ }).getByText(/requests took \d+ ms longer for \d+ customers/).waitFor();
   await cards.filter({ hasText: /index-worker is .* behind the queue/ }).waitFor();
   assert.deepEqual(await axe(page), []);
 

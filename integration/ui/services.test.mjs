@@ -79,7 +79,7 @@ describe('services', () => {
       '--fault', 'slow service=checkout operation=PlaceOrder version=5.2.0 factor=6 from=-10m',
       '--fault', 'errors service=payment region=us-east-1 share=0.8 from=-15m exception=CardGatewayError message="card gateway refused the connection"');
     const page = await open(t, `${basePath}/services?lookback=30m`);
-    const slow = card(page, new RegExp(`checkout .*is .* slower.* since ${clock}`));
+    const slow = card(page, new RegExp(`(are slow|slower|longer).* since ${clock}.*checkout`));
     await slow.getByText(/slow calls are on version 5.2.0/).waitFor();
     assert.match(await slow.innerText(), /PlaceOrder/);
     await slow.getByRole('img', { name: /checkout 5.2.0 deployed at/ }).waitFor();

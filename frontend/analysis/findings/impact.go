@@ -40,7 +40,14 @@ func (g *ranked) withCounts(h Harm, isBackground bool) *Harm {
 	}
 	sum := new(Harm)
 	for _, c := range counting {
-		sum.add(lossesCounted(c, from, to))
+		within := lossesCounted(c, from, to)
+		sum.add(within)
+		// The minute on each side may have a few seconds of the fault. If it has more, they are another's.
+		for _, m := range []rollups.Minute{from - 1, to} {
+			if margin := lossesCounted(c, m, m+1); (m == c.Since || m == c.Last) && 2*margin.Lost < within.Lost/float64(to-from) {
+				sum.add(margin)
+			}
+		}
 	}
 	times := cmp.Or(g.timesCounted(counting, isBackground, g.line.stepOf(from), g.line.stepOf(to-1)+1), 1)
 	h.Lost, h.Refused = sum.Lost/times, sum.Refused/times
