@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/incidents"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

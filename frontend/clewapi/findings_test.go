@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 func TestFindings(t *testing.T) {

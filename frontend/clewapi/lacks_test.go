@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 func TestAnswersListWhatTheyLack(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/internal/engine/call"
 	"github.com/clewtrace/clew/storage/rollups"

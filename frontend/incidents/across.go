@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/frontend/analysis/findings/lines"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings/lines"
 	"github.com/clewtrace/clew/internal/cmpbool"
 )
 
@@ -221,7 +221,7 @@ func alertEnvironment(f *findings.Finding) string {
 
 // answered returns a copy of a form of an incident's finding, with the fields that only answers have. routedBy is the
 // environment of its alert.
-func (r *record) answered(f *findings.Finding, routedBy string) *findings.Finding {
+func (r *incident) answered(f *findings.Finding, routedBy string) *findings.Finding {
 	f = f.Copy()
 	f.Lines = lines.Of(f)
 	f.Alerted = r.Notified != 0
@@ -232,7 +232,7 @@ func (r *record) answered(f *findings.Finding, routedBy string) *findings.Findin
 }
 
 // hasReachedProduction reports whether an incident has spread to production since its alert was opened.
-func (r *record) hasReachedProduction() bool {
+func (r *incident) hasReachedProduction() bool {
 	f := r.Finding
 	return len(f.OtherEnvironments) > 0 && affectsProduction(f) && !findings.IsNamedLikeProduction(r.Labels["environment"])
 }

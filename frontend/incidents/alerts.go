@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -94,23 +94,23 @@ func (s *state) notify(now time.Time, l limits.Findings, reachesSomebody bool) {
 	}
 }
 
-func (r *record) alertSeverity() findings.Severity {
+func (r *incident) alertSeverity() findings.Severity {
 	return findings.Severity(r.Labels[receivers.SeverityLabel])
 }
 
-func (r *record) isFiring() bool { return r.Labels != nil && r.AlertEnd == 0 }
+func (r *incident) isFiring() bool { return r.Labels != nil && r.AlertEnd == 0 }
 
 // hasAlert reports whether the latest alert of an incident fires or was recently resolved.
-func (r *record) hasAlert(now time.Time) bool {
+func (r *incident) hasAlert(now time.Time) bool {
 	return r.isFiring() || r.Labels != nil && now.Sub(time.UnixMilli(r.AlertEnd)) <= validity
 }
 
 // isSent reports whether any alert of an incident must still be offered.
-func (r *record) isSent(now time.Time) bool { return r.hasAlert(now) || len(r.Earlier) > 0 }
+func (r *incident) isSent(now time.Time) bool { return r.hasAlert(now) || len(r.Earlier) > 0 }
 
 // needsAlert reports whether an open incident lacks an alert of its severity. An alert keeps its severity when that of
 // the incident falls, so that nobody is paged again.
-func (r *record) needsAlert(least findings.Severity) bool {
+func (r *incident) needsAlert(least findings.Severity) bool {
 	rank := rankOf(r.Finding.Severity)
 	if r.isFiring() {
 		return rank >= rankOf(least) && (rank > rankOf(r.alertSeverity()) || r.hasReachedProduction())
@@ -119,7 +119,7 @@ func (r *record) needsAlert(least findings.Severity) bool {
 }
 
 // alert returns the latest alert of an incident.
-func (r *record) alert() storedAlert {
+func (r *incident) alert() storedAlert {
 	a := storedAlert{ID: r.alertID(), Labels: r.Labels, End: r.AlertEnd, Outcome: r.Outcome, Shared: r.AlertShared}
 	if r.Dismissed {
 		a.Outcome = NoProblem
@@ -128,7 +128,7 @@ func (r *record) alert() storedAlert {
 }
 
 // alertID tells the alerts of one incident apart. A receiver gets the opening of each only once.
-func (r *record) alertID() string {
+func (r *incident) alertID() string {
 	if r.AlertNumber == 0 {
 		return r.ID
 	}
@@ -136,7 +136,7 @@ func (r *record) alertID() string {
 }
 
 // openAlert gives an incident a new alert, which succeeds the one that fires.
-func (r *record) openAlert(now time.Time) {
+func (r *incident) openAlert(now time.Time) {
 	succeeds := r.isFiring()
 	r.endAlert(now, Worsened)
 	r.retireAlert()
@@ -153,7 +153,7 @@ func (r *record) openAlert(now time.Time) {
 }
 
 // endAlert resolves the alert of an incident, if it fires.
-func (r *record) endAlert(now time.Time, outcome Outcome) {
+func (r *incident) endAlert(now time.Time, outcome Outcome) {
 	if r.isFiring() {
 		r.AlertEnd = now.UnixMilli()
 		r.Outcome = outcome
@@ -161,7 +161,7 @@ func (r *record) endAlert(now time.Time, outcome Outcome) {
 }
 
 // retireAlert makes room for a new alert. The resolution of the old one is still offered.
-func (r *record) retireAlert() {
+func (r *incident) retireAlert() {
 	if r.Labels != nil {
 		r.Earlier = append(r.Earlier, r.alert())
 		r.Earlier = r.Earlier[max(len(r.Earlier)-maxEarlier, 0):]
@@ -172,7 +172,7 @@ func (r *record) retireAlert() {
 }
 
 // forgetAlerts removes the alerts that need not be offered any more.
-func (r *record) forgetAlerts(now time.Time) {
+func (r *incident) forgetAlerts(now time.Time) {
 	r.Earlier = slices.DeleteFunc(r.Earlier, func(a storedAlert) bool { return now.Sub(time.UnixMilli(a.End)) > validity })
 	if !r.hasAlert(now) {
 		r.Labels = nil

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cmpbool"
 )
 
@@ -41,14 +41,14 @@ const (
 
 // claim is a finding that may continue an incident.
 type claim struct {
-	*record
+	*incident
 	found *findings.Finding
 	bond  bond
 }
 
 // assign returns the finding of each incident that has one, and the other findings. The strongest claims go first, so
 // that no finding takes the incident of another.
-func (s *state) assign(o *observation) (current map[*record]*findings.Finding, unassigned []*findings.Finding) {
+func (s *state) assign(o *observation) (current map[*incident]*findings.Finding, unassigned []*findings.Finding) {
 	unassigned = slices.DeleteFunc(slices.Clone(o.found), s.isHole)
 	var claims []claim
 	for _, r := range slices.Backward(s.Incidents) {
@@ -59,17 +59,17 @@ func (s *state) assign(o *observation) (current map[*record]*findings.Finding, u
 		}
 	}
 	slices.SortStableFunc(claims, claim.compare)
-	current = map[*record]*findings.Finding{}
+	current = map[*incident]*findings.Finding{}
 	for _, c := range claims {
-		if i := slices.Index(unassigned, c.found); i >= 0 && current[c.record] == nil {
-			current[c.record] = c.found
+		if i := slices.Index(unassigned, c.found); i >= 0 && current[c.incident] == nil {
+			current[c.incident] = c.found
 			unassigned = slices.Delete(unassigned, i, i+1)
 		}
 	}
 	return current, unassigned
 }
 
-func (r *record) bondTo(f *findings.Finding, o *observation) bond {
+func (r *incident) bondTo(f *findings.Finding, o *observation) bond {
 	if !r.mayContinueAs(f, o.now()) {
 		return unrelated
 	}
@@ -121,7 +121,7 @@ func (c claim) untoldOfPlace() int {
 }
 
 // mayContinueAs reports whether an incident has the environment and some of the time of a finding, and can take it.
-func (r *record) mayContinueAs(f *findings.Finding, now int64) bool {
+func (r *incident) mayContinueAs(f *findings.Finding, now int64) bool {
 	// They may share the minute in which one ends and the other begins.
 	precedes := func(a, b *findings.Finding) bool {
 		return a.Until != 0 && a.Since < b.Since && elapsed(b.Since, a.Until) <= precision && (b.Until == 0 || b.Until > a.Until)
@@ -156,12 +156,12 @@ func (s *state) isHole(f *findings.Finding) (is bool) {
 	return is
 }
 
-func (r *record) startsApart(f *findings.Finding) time.Duration {
+func (r *incident) startsApart(f *findings.Finding) time.Duration {
 	return min(elapsed(r.Finding.Since, f.Since).Abs(), elapsed(r.foundSince(), f.Since).Abs())
 }
 
 // endsBefore reports whether a finding goes on after an incident was seen to end.
-func (r *record) endsBefore(f *findings.Finding, now int64) bool {
+func (r *incident) endsBefore(f *findings.Finding, now int64) bool {
 	switch {
 	case r.end() == 0 || r.isDisplaced():
 		return false
@@ -173,11 +173,11 @@ func (r *record) endsBefore(f *findings.Finding, now int64) bool {
 
 // hasPlaceOf reports whether a finding blames the same as an incident. Release 0.4.0 has named a service like its
 // sidecar if only that sent spans.
-func (r *record) hasPlaceOf(f *findings.Finding) bool {
+func (r *incident) hasPlaceOf(f *findings.Finding) bool {
 	owner := f.Sidecars[cmp.Or(r.Finding.Dependency, r.Finding.Service)]
 	return r.Key == f.Incident || owner != "" && owner == cmp.Or(f.Dependency, f.Service)
 }
 
-func (r *record) isOutdoneBy(f *findings.Finding) bool {
+func (r *incident) isOutdoneBy(f *findings.Finding) bool {
 	return rankOf(f.Severity) > rankOf(r.Finding.Severity) || f.Standing.Score > r.Finding.Standing.Score
 }

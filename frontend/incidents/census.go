@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/conditions"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -120,8 +120,8 @@ func (c *census) together(a, b deployment) time.Duration {
 }
 
 // move compares the steps [onset, to) of a deployment and another with some steps before them.
-func (c *census) move(old, heir deployment, onset, to, before int) conditions.Move {
-	return conditions.MoveAt(c.calls[old][:max(to, 0)], map[string][]float64{heir.environment: c.calls[heir]}, onset, before)
+func (c *census) move(old, heir deployment, onset, to, before int) paging.Move {
+	return paging.MoveAt(c.calls[old][:max(to, 0)], map[string][]float64{heir.environment: c.calls[heir]}, onset, before)
 }
 
 // byService returns the deployments of each service, the busiest first.

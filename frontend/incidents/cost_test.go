@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -244,7 +244,7 @@ func TestEndedIncidentIsNotExaminedInEveryRound(t *testing.T) {
 		var described []int // how many whole minutes after the end
 		for m := 20.0; m < 65; m++ {
 			s.roundAt(m)
-			if m > of.to && s.stored().find(func(r *record) bool { return minuteOf(r.Seen) == m }) != nil {
+			if m > of.to && s.stored().find(func(r *incident) bool { return minuteOf(r.Seen) == m }) != nil {
 				described = append(described, int(m-of.to))
 			}
 			if m > of.to+3 && s.cardOf(s.page(), of).Until == 0 {
@@ -264,7 +264,7 @@ func TestEndedIncidentIsNotExaminedInEveryRound(t *testing.T) {
 	})
 }
 
-// Only an incident that the record has can wait. Spans that are too few to make their hour a gap may show a new one.
+// Only an incident that the history has can wait. Spans that are too few to make their hour a gap may show a new one.
 func TestIncidentThatAppearsAfterItsEndNotifies(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		s.limits.MinSeverity = "minor"

@@ -8,13 +8,13 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/affected"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// countedFor is how long all readers share the counts of an incident, or its detection if it is not in the record.
+// countedFor is how long all readers share the counts of an incident, or its detection if it is not in the history.
 // Both can take seconds.
 const countedFor = 5 * time.Minute
 
@@ -23,7 +23,7 @@ const manySpans = 2_000_000
 
 // isCostlyToCount reports whether an incident has something to count among manySpans. Its first hour may have just
 // begun, so the one before decides too.
-func (s *state) isCostlyToCount(r *record) bool {
+func (s *state) isCostlyToCount(r *incident) bool {
 	first := hourOf(rollups.Of(time.UnixMilli(r.Finding.Since)))
 	return r.Finding.Harm != nil && max(s.Examined.Spans[first-60], s.Examined.Spans[first]) >= manySpans
 }
@@ -58,7 +58,7 @@ func (k *Keeper) once(ctx context.Context, s *state, key incidentKey, detect fun
 	return o, err
 }
 
-// lookUp runs the detection for an incident that is not in the record. A result without it is not shared, because
+// lookUp runs the detection for an incident that is not in the history. A result without it is not shared, because
 // its spans may be on their way.
 func (k *Keeper) lookUp(ctx context.Context, d *detector, s *state, id string, r findings.Request) (*observed, error) {
 	return k.once(ctx, s, incidentKey{id: d.id, incident: id}, func() (*observed, time.Duration, error) {
@@ -79,8 +79,8 @@ func (k *Keeper) lookUp(ctx context.Context, d *detector, s *state, id string, r
 	})
 }
 
-// count gives an incident its exact counts. Unless the record has them, it measures the incident again. r may be nil.
-func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record, withSpans bool) error {
+// count gives an incident its exact counts. Unless the history has them, it measures the incident again. r may be nil.
+func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *incident, withSpans bool) error {
 	if r == nil || r.Finding.Harm == nil || !r.concerns(ctx, "") {
 		return nil
 	}
@@ -100,13 +100,13 @@ func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record, wi
 		return err
 	}
 	for _, f := range o.Findings {
-		s.grow(r, map[*record]*findings.Finding{r: f}, &observation{at: o.at})
+		s.grow(r, map[*incident]*findings.Finding{r: f}, &observation{at: o.at})
 	}
 	return nil
 }
 
 // measure returns the finding of an incident with its counts, or none if its spans do not allow them.
-func (k *Keeper) measure(ctx context.Context, d *detector, s *state, r *record) (*observed, error) {
+func (k *Keeper) measure(ctx context.Context, d *detector, s *state, r *incident) (*observed, error) {
 	now := time.Now()
 	request := s.request([]findings.Period{r.period(now)}, now)
 	if len(request.Gaps) == 0 {
@@ -121,7 +121,7 @@ func (k *Keeper) measure(ctx context.Context, d *detector, s *state, r *record) 
 	f, counted := current[r], &observed{at: now}
 	counted.Completeness = o.Completeness
 	counted.Lacks = o.Lacks
-	// Fewer calls mean that some have expired, and the record then knows better.
+	// Fewer calls mean that some have expired, and the history then knows better.
 	if f != nil && f.Counted != nil && f.Calls >= r.Finding.Calls {
 		counted.Findings = []*findings.Finding{f}
 	}

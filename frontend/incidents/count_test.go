@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/frontend/analysis/affected"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -25,7 +25,7 @@ const (
 	bytesOfHour            = 22
 )
 
-// coverage says which spans the record is based on. One rule finds every kind of gap: an hour that has more spans
+// coverage says which spans the history is based on. One rule finds every kind of gap: an hour that has more spans
 // now than were examined.
 type coverage struct {
 	// Until is the end of the examined time, in milliseconds.
@@ -101,7 +101,7 @@ func (c *coverage) gapsIn(ctx context.Context, d *detector, p findings.Period) (
 	return gaps, err
 }
 
-// unrecordedIn names the first time in a period of which the record has nothing. It reads no rollups, so it does not
+// unrecordedIn names the first time in a period of which the history has nothing. It reads no rollups, so it does not
 // know whether that time has spans, or whether other spans have arrived late. The newest minutes are no gap
 // if there has been a round since lately.
 func (c *coverage) unrecordedIn(p findings.Period, lately time.Time, advice string) findings.Lacks {
@@ -127,7 +127,7 @@ func (c *coverage) newest(p findings.Period) findings.Period {
 }
 
 // period returns the time of an incident's finding, up to a time at most.
-func (r *record) period(end time.Time) findings.Period {
+func (r *incident) period(end time.Time) findings.Period {
 	if r.end() != 0 {
 		end = earlier(end, time.UnixMilli(r.end()))
 	}

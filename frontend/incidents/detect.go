@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/conditions"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -41,7 +41,7 @@ type detector struct {
 	judge  judge
 	id     tenant.ID
 	rules  traffic.Rules
-	paging conditions.Settings
+	paging paging.Settings
 	// isListed reports whether the tenant lists an environment as temporary. It may be nil.
 	isListed func(environment string) bool
 	// ages outlives a detection, unless it is nil.
@@ -115,7 +115,7 @@ func (d *detector) learnMore(ctx context.Context, l *layout) bool {
 	return hasChanged
 }
 
-// mayBeCalm reports whether a request only adds the newest minutes to a record that has no ongoing incident.
+// mayBeCalm reports whether a request only adds the newest minutes to a history that has no ongoing incident.
 func mayBeCalm(r findings.Request) bool {
 	return !r.Followed.IsZero() && r.SkipHourly && len(r.Ongoing) == 0
 }
@@ -221,7 +221,7 @@ func (d *detector) requestIn(v *view, r findings.Request, hasOthers bool) findin
 		r.Environment.Others = v
 	}
 	r.Ongoing = slices.DeleteFunc(slices.Clone(r.Ongoing), func(f *findings.Finding) bool { return !v.concerns(f) })
-	r.Known = slices.DeleteFunc(slices.Clone(r.Known), func(c conditions.Condition) bool { return !v.judges(&c) })
+	r.Known = slices.DeleteFunc(slices.Clone(r.Known), func(c paging.Condition) bool { return !v.judges(&c) })
 	return r
 }
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 func TestOwnDowntimePagesNobody(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/conditions"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -22,7 +22,7 @@ import (
 type story struct {
 	towns     []town
 	temporary []string
-	// want is as told returns it, for a detection on demand at the end. The record of all rounds must have the same.
+	// want is as told returns it, for a detection on demand at the end. The history of all rounds must have the same.
 	want string
 	// selected has what a reader gets who selects an environment.
 	selected map[string]string
@@ -30,7 +30,7 @@ type story struct {
 	pages string
 	// pagedBy is the last minute in which an alert may open, unless it is 0.
 	pagedBy float64
-	// mayHaveMovedTo is the environment that the findings must name as a possible heir, in the record and on demand.
+	// mayHaveMovedTo is the environment that the findings must name as a possible heir, in the history and on demand.
 	mayHaveMovedTo string
 }
 
@@ -244,7 +244,7 @@ func checkThinRollout(t *testing.T, seed uint64) {
 		for _, m := range roundsOf(t) {
 			s.roundAt(m)
 		}
-		paged := slices.DeleteFunc(s.stored().Incidents, func(r *record) bool { return r.Notified == 0 })
+		paged := slices.DeleteFunc(s.stored().Incidents, func(r *incident) bool { return r.Notified == 0 })
 		for i, r := range paged {
 			if i > 0 || !strings.Contains(r.Finding.Summary, "The calls may have moved to eu.") {
 				t.Errorf("page %d: %s", i+1, r.Finding.Summary)
@@ -258,7 +258,7 @@ func TestConditionGoesOnAfterARename(t *testing.T) {
 	inShop(t, testseed.New(t), func(t *testing.T, s *shop) {
 		renamed := prod.then(32, "prod-eu")
 		s.sendTowns(in(renamed).between(0, 50).fails("store", 25), in(renamed).between(50, 65))
-		var first record
+		var first incident
 		for m := 30.0; m <= 50; m++ {
 			s.roundAt(m)
 			all := s.stored().Incidents
@@ -269,7 +269,7 @@ func TestConditionGoesOnAfterARename(t *testing.T) {
 			if m == 30 {
 				first = *r
 			}
-			isFirst := func(c conditions.Condition) bool { return c.IsSame(&first.Conditions[0]) && c.IsFiring() }
+			isFirst := func(c paging.Condition) bool { return c.IsSame(&first.Conditions[0]) && c.IsFiring() }
 			if !r.isFiring() || r.Notified != first.Notified || r.Labels["environment"] != "prod" || !slices.ContainsFunc(r.Conditions, isFirst) {
 				t.Fatalf("at minute %g the incident is %+v, and was %+v", m, r, first)
 			}
@@ -566,7 +566,7 @@ func TestEndedPreviewsLeaveRoom(t *testing.T) {
 		}
 		s.detections = 0
 		s.roundAt(55)
-		open := slices.DeleteFunc(s.stored().Incidents, func(r *record) bool { return !r.isOpen() && r.Notified == 0 })
+		open := slices.DeleteFunc(s.stored().Incidents, func(r *incident) bool { return !r.isOpen() && r.Notified == 0 })
 		if len(open) != 1 || open[0].Labels["environment"] != "main" || minuteOf(open[0].Notified) != 31 || s.detections != 1 {
 			t.Errorf("%d detections, and the incidents %+v", s.detections, open)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
@@ -69,7 +69,7 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.cfg.Timeout)
 	defer cancel()
-	var stripped []*record
+	var stripped []*incident
 	for i := range stones {
 		if s.Applied.has(&stones[i]) || len(s.Incidents) == 0 {
 			continue
@@ -134,7 +134,7 @@ func (s *state) periodsDeleted(ctx context.Context, source rollups.Source, reque
 	if request.Kind != deletion.ByQuery {
 		return periods
 	}
-	oldest := slices.MinFunc(s.Incidents, func(a, b *record) int { return cmp.Compare(a.earliestSince(), b.earliestSince()) })
+	oldest := slices.MinFunc(s.Incidents, func(a, b *incident) int { return cmp.Compare(a.earliestSince(), b.earliestSince()) })
 	expired := periodOf(deletion.Period{From: request.Start, To: request.End})
 	expired.End = earlier(expired.End, firstSpan(ctx, source, request.Tenant, time.UnixMilli(oldest.earliestSince()).Add(-longestReach-time.Hour)))
 	if expired.Start.Before(expired.End) {
@@ -159,7 +159,7 @@ func firstSpan(ctx context.Context, source rollups.Source, id tenant.ID, from ti
 
 // mayQuote reports whether the words of a finding may come from the spans of a period. Those of one about silence
 // come from the calls before it.
-func (r *record) mayQuote(p findings.Period) bool {
+func (r *incident) mayQuote(p findings.Period) bool {
 	before := traceReach
 	if r.Finding.Kind == findings.Silent || r.Hourly {
 		before = longestReach
@@ -205,6 +205,6 @@ func PreviewDeletion(ctx context.Context, store backend.Store, source rollups.So
 		return nil, err
 	}
 	deleted := s.periodsDeleted(ctx, source, r)
-	s.Incidents = slices.DeleteFunc(s.Incidents, func(stored *record) bool { return !slices.ContainsFunc(deleted, stored.mayQuote) })
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(stored *incident) bool { return !slices.ContainsFunc(deleted, stored.mayQuote) })
 	return deletion.CountNote("Past incidents that would be computed again, or lose their details", len(s.Incidents)), nil
 }

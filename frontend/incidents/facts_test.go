@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -71,7 +71,7 @@ func TestSentencesWithoutKnownFactsStay(t *testing.T) {
 func TestFactsAreRemovedWithTheDetails(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		large := withFacts("cart", "")
-		large.Facts.Fault = findings.Clause{{Kind: "allSilent", Values: []string{"", strings.Repeat("unsaid", maxRecordBytes/5)}}}
+		large.Facts.Fault = findings.Clause{{Kind: "allSilent", Values: []string{"", strings.Repeat("unsaid", maxIncidentBytes/5)}}}
 		l.finds(withFacts("pay", "hunter2"), large)
 		stop := l.start()
 		l.after(time.Minute, "fired pay", "fired cart")
@@ -89,7 +89,7 @@ func TestFactsAreRemovedWithTheDetails(t *testing.T) {
 			t.Errorf("after a deletion: %s", got)
 		}
 	})
-	r := &record{Finding: new(withFacts("pay", "hunter2")), Namespaces: map[string][]string{"pay": {"front"}, "bank": {"back"}}}
+	r := &incident{Finding: new(withFacts("pay", "hunter2")), Namespaces: map[string][]string{"pay": {"front"}, "bank": {"back"}}}
 	if !r.restrict(redact.Parse("front")) || strings.Contains(r.listed().Finding.Summary, "hunter2") {
 		t.Errorf("a restricted user reads %q", r.Finding.Summary)
 	}

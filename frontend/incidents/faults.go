@@ -3,8 +3,8 @@ package incidents
 import (
 	"slices"
 
-	"github.com/clewtrace/clew/frontend/analysis/conditions"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/conditions"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 // This file says whether two findings in one place are one fault, whatever their times. A finding with few calls may
@@ -34,7 +34,7 @@ func areOneFault(a, b *findings.Finding) bool {
 }
 
 // mayHaveFaultOf reports whether a finding has the place, kind and cause of an incident, as far as it shows them by now.
-func (r *record) mayHaveFaultOf(f *findings.Finding, now int64) bool {
+func (r *incident) mayHaveFaultOf(f *findings.Finding, now int64) bool {
 	if !r.hasPlaceOf(f) || f.Environment != r.Finding.Environment || areTwoFaults(r.Finding, f) {
 		return false
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -34,7 +34,7 @@ var limitEffects = map[string]error{
 	limitBytes:        errors.New("the stored incidents have reached findings.max_bytes, so ended ones are removed"),
 }
 
-var recordUnread = findings.NewLack(findings.LackStalled, "the stored incidents cannot be read, so new ones may be neither stored nor sent")
+var historyUnread = findings.NewLack(findings.LackStalled, "the stored incidents cannot be read, so new ones may be neither stored nor sent")
 
 // limitsOf returns the limits that have left findings out of a detection.
 func limitsOf(a *findings.Answer) (limits []string) {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -194,14 +194,14 @@ func TestLimitOnBytesRemovesTheLeastSevere(t *testing.T) {
 
 func TestNewMinorIncidentIsRemovedBeforeOldOutage(t *testing.T) {
 	now := time.Now()
-	endedAgo := func(ago time.Duration, severity findings.Severity) *record {
-		return &record{Until: now.Add(-ago).UnixMilli(), Finding: &findings.Finding{Severity: severity}}
+	endedAgo := func(ago time.Duration, severity findings.Severity) *incident {
+		return &incident{Until: now.Add(-ago).UnixMilli(), Finding: &findings.Finding{Severity: severity}}
 	}
 	critical := endedAgo(2*keptWhole, findings.Critical)
 	major := endedAgo(2*time.Hour, findings.Major)
 	minor := endedAgo(time.Hour, findings.Minor)
-	s := &state{Incidents: []*record{critical, major, minor}}
-	if !slices.Equal(s.removable(now), []*record{minor, critical, major}) {
+	s := &state{Incidents: []*incident{critical, major, minor}}
+	if !slices.Equal(s.removable(now), []*incident{minor, critical, major}) {
 		t.Error("want the minor incident removed first, and the new major one last")
 	}
 }

@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 // An ID is the minute in which an incident began and a hash of its place, each in 8 hexadecimal digits. So the
-// record and a detection on demand give the same, and an ID that is not in the record says where to look.
+// record and a detection on demand give the same, and an ID that is not in the history says where to look.
 const idDigits = 16
 
 // newID returns an ID for a finding that no incident has.
@@ -18,7 +18,7 @@ func (s *state) newID(f *findings.Finding) string {
 	place := placeOf(f)
 	for minute := uint32(f.Since / time.Minute.Milliseconds()); ; minute++ {
 		id := fmt.Sprintf("%08x%s", minute, place)
-		if s.find(func(r *record) bool { return r.ID == id }) == nil {
+		if s.find(func(r *incident) bool { return r.ID == id }) == nil {
 			return id
 		}
 	}
@@ -42,7 +42,7 @@ func sinceOf(id string) (since time.Time, ok bool) {
 // rename gives an ID to the incident in its place that began nearest to its time.
 func (s *state) rename(id string) {
 	since, _ := sinceOf(id)
-	var best *record
+	var best *incident
 	least := sameStart
 	for _, r := range s.Incidents {
 		own, _ := sinceOf(r.ID)

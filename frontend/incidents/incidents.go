@@ -16,9 +16,9 @@
 // The other files, by their job:
 //
 //	a round         worker.go detect.go together.go ranges.go observation.go idle.go health.go stall.go downtime.go
-//	the machine     machine.go assign.go faults.go revise.go spells.go conditions.go id.go limit.go places.go
-//	the history     state.go record.go coverage.go lacks.go retention.go erase.go reduce.go upgrade.go
-//	alerts          alerts.go notify.go labels.go owners.go review.go
+//	the machine     machine.go assign.go faults.go revise.go spells.go paging.go id.go limit.go places.go
+//	the history     state.go incident.go coverage.go lacks.go retention.go erase.go reduce.go upgrade.go
+//	alerts          alerts.go notify.go labels.go owners.go review.go timeline.go
 //	readers         read.go list.go count.go team.go suspects.go
 //
 // The history has what was found, and which spans were examined. Readers run the same detection and the same machine for
@@ -58,8 +58,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/internal/memory"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/frontend/notify/receivers"
 )
@@ -14,7 +14,7 @@ import (
 var nameLabels = []string{"service", "dependency", "namespace", "service_namespace", "environment", "service_sidecar", "dependency_sidecar"}
 
 // labels returns those for a new alert of an incident.
-func (r *record) labels() map[string]string {
+func (r *incident) labels() map[string]string {
 	f := r.Finding
 	labels := map[string]string{
 		receivers.NameLabel: alertName, incidentLabel: r.ID, receivers.SeverityLabel: string(f.Severity), receivers.KindLabel: string(f.Kind),
@@ -39,7 +39,7 @@ func (r *record) labels() map[string]string {
 // EndOfMutes returns when the last of the mutes ends that select an incident by its own names, or 0. That of a place is
 // muted only while all its services are.
 func (i *Incident) EndOfMutes(mutes []notify.Mute) int64 {
-	r := &record{Incident: *i}
+	r := &incident{Incident: *i}
 	alert := &receivers.Details{Labels: r.labels(), Affected: r.affected()}
 	alert.ServiceNamespace, alert.DependencyNamespace = serviceNamespaces(i.Finding, alert.Labels)
 	var ends []int64
@@ -68,7 +68,7 @@ func serviceNamespaces(f *findings.Finding, labels map[string]string) (service, 
 }
 
 // namespaceOf returns that of one of an incident's services, or "" if it may have several.
-func (r *record) namespaceOf(service string) string {
+func (r *incident) namespaceOf(service string) string {
 	in := slices.DeleteFunc(slices.Clone(r.Namespaces[service]), func(name string) bool { return name == disputed })
 	for _, name := range sidecarsOf(r.Sidecars, service) {
 		in = union(in, []string{meshNamespace(name)})
@@ -81,7 +81,7 @@ func (r *record) namespaceOf(service string) string {
 }
 
 // sidecarLabel returns the names of a service's sidecars as the value of a label.
-func (r *record) sidecarLabel(service string) string {
+func (r *incident) sidecarLabel(service string) string {
 	names := sidecarsOf(r.Sidecars, service)
 	for i, name := range names {
 		names[i] = shortName(name)
@@ -93,7 +93,7 @@ func (r *record) sidecarLabel(service string) string {
 const erased = ""
 
 // eraseLabels removes the names that are not known from the alerts of an incident. The alerts go on.
-func (r *record) eraseLabels(known func(name string) bool) {
+func (r *incident) eraseLabels(known func(name string) bool) {
 	for _, a := range append([]storedAlert{r.alert()}, r.Earlier...) {
 		for _, label := range nameLabels {
 			switch value := a.Labels[label]; {
@@ -108,7 +108,7 @@ func (r *record) eraseLabels(known func(name string) bool) {
 }
 
 // restoreLabels gives a firing alert the names back that the remaining spans have shown again. Routes and mutes need them.
-func (r *record) restoreLabels() {
+func (r *incident) restoreLabels() {
 	if !r.isFiring() || r.Reduced == Deleted {
 		return
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -79,8 +79,8 @@ func (c *coverage) note(lacks []lack, start time.Time, hourly bool) {
 	}
 }
 
-// lacksIn returns what the record has left out in some of a period. The newest lacks also hold for the minute in
-// which the record is fresh.
+// lacksIn returns what the history has left out in some of a period. The newest lacks also hold for the minute in
+// which the history is fresh.
 func (c *coverage) lacksIn(p findings.Period) findings.Lacks {
 	var all findings.Lacks
 	for _, l := range c.Lacks {

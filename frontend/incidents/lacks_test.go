@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -160,12 +160,12 @@ func TestMoreEnvironmentsThanAreExamined(t *testing.T) {
 	})
 }
 
-// The kind decides what a reader does, and the record keeps the brief text, whatever the words and their punctuation.
+// The kind decides what a reader does, and the history keeps the brief text, whatever the words and their punctuation.
 func TestRewordingALackChangesNothing(t *testing.T) {
 	for _, c := range []struct {
 		kind    findings.LackKind
 		words   string
-		detects bool // a reader who selects an environment does not trust the record
+		detects bool // a reader who selects an environment does not trust the history
 	}{
 		{findings.LackEnvironmentsOmitted, "too many: some were skipped, so pick one", true},
 		{findings.LackCoarse, olderOmittedEnvironments, false},

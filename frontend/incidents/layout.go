@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/conditions"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -159,7 +159,7 @@ func (l *layout) findHeirs() {
 		for _, old := range all[:min(len(all), maxPredecessors)] {
 			for _, heir := range all {
 				began := c.calls[heir].first()
-				isPrompt := began <= c.calls[old].last()+1+conditions.MovePause/int(c.step)
+				isPrompt := began <= c.calls[old].last()+1+paging.MovePause/int(c.step)
 				if began <= c.calls[old].first() || !isPrompt || !l.temporary.mayMove(old.environment, heir.environment) {
 					continue
 				}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 const (
@@ -23,8 +23,8 @@ func worstFirst(a, b *findings.Finding) int {
 }
 
 // beginWithinLimit opens an incident, or continues the one that has lost its place. It returns nil if there is no room.
-func (s *state) beginWithinLimit(f *findings.Finding, o *observation) *record {
-	displaced := s.find(func(r *record) bool { return r.wasDisplacedAs(f) })
+func (s *state) beginWithinLimit(f *findings.Finding, o *observation) *incident {
+	displaced := s.find(func(r *incident) bool { return r.wasDisplacedAs(f) })
 	switch {
 	case !s.makeRoom(f, displaced):
 		return nil
@@ -40,11 +40,11 @@ func (s *state) beginWithinLimit(f *findings.Finding, o *observation) *record {
 
 // makeRoom reports whether a finding can have an open incident. At the limit it ends a lesser one. displaced is the
 // incident of the finding if it has lost its place before, or else nil.
-func (s *state) makeRoom(f *findings.Finding, displaced *record) bool {
+func (s *state) makeRoom(f *findings.Finding, displaced *incident) bool {
 	if s.open() < maxOpen {
 		return true
 	}
-	isOver := func(r *record) bool {
+	isOver := func(r *incident) bool {
 		return r.isOpen() && r.Finding.Until != 0 && r.Quiet != 0 && !r.hasFiringCondition()
 	}
 	if over := s.find(isOver); over != nil {
@@ -54,7 +54,7 @@ func (s *state) makeRoom(f *findings.Finding, displaced *record) bool {
 	if displaced != nil && displaced.Dismissed && rankOf(f.Severity) <= rankOf(displaced.Finding.Severity) {
 		return false
 	}
-	least := s.find(func(r *record) bool { return r.isOpen() && r.Dismissed })
+	least := s.find(func(r *incident) bool { return r.isOpen() && r.Dismissed })
 	if least == nil {
 		least = s.leastBelow(f, displaced == nil && f.Until == 0)
 	}
@@ -68,7 +68,7 @@ func (s *state) makeRoom(f *findings.Finding, displaced *record) bool {
 // leastBelow returns the least of the open incidents that are less than a finding, or nil. If the finding is news, an
 // older or less harmful one of the same severity counts too, because people have already heard of it. A finding that
 // was displaced is no news, or two would take turns.
-func (s *state) leastBelow(f *findings.Finding, isNews bool) (least *record) {
+func (s *state) leastBelow(f *findings.Finding, isNews bool) (least *incident) {
 	for _, r := range s.Incidents {
 		isLess := rankOf(r.Finding.Severity) < rankOf(f.Severity)
 		if isNews && r.Finding.Severity == f.Severity {
@@ -81,27 +81,27 @@ func (s *state) leastBelow(f *findings.Finding, isNews bool) (least *record) {
 	return least
 }
 
-func (r *record) isDisplaced() bool { return !r.isOpen() && r.Outcome == Displaced }
+func (r *incident) isDisplaced() bool { return !r.isOpen() && r.Outcome == Displaced }
 
 // wasDisplacedAs reports whether an ongoing finding is the problem of a displaced incident.
-func (r *record) wasDisplacedAs(f *findings.Finding) bool {
+func (r *incident) wasDisplacedAs(f *findings.Finding) bool {
 	return r.isDisplaced() && f.Until == 0 && f.Since < r.Until && r.Key == f.Incident && r.Finding.Environment == f.Environment &&
 		!affectOtherCalls(r.Finding, f)
 }
 
 // removable returns the incidents that may be removed to save bytes, in that order: the least severe first, and of
 // those the oldest. The incidents of the last day go last unless they are minor, because the time before a removed one is
-// a gap of the record.
-func (s *state) removable(now time.Time) []*record {
-	all := slices.DeleteFunc(slices.Clone(s.Incidents), func(r *record) bool { return r.isOpen() || r.isSent(now) })
+// a gap of the history.
+func (s *state) removable(now time.Time) []*incident {
+	all := slices.DeleteFunc(slices.Clone(s.Incidents), func(r *incident) bool { return r.isOpen() || r.isSent(now) })
 	worst := s.worstSeverities()
-	worth := func(r *record) int {
+	worth := func(r *incident) int {
 		severity := cmp.Or(worst[cmp.Or(r.PartOf, r.ID)], r.Finding.Severity)
 		if severity != findings.Minor && now.Sub(time.UnixMilli(r.Until)) < keptWhole {
 			return rankOf(findings.Critical) + 1 + rankOf(severity)
 		}
 		return rankOf(severity)
 	}
-	slices.SortStableFunc(all, func(a, b *record) int { return cmp.Compare(worth(a), worth(b)) })
+	slices.SortStableFunc(all, func(a, b *incident) int { return cmp.Compare(worth(a), worth(b)) })
 	return all
 }

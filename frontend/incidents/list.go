@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/retention"
@@ -26,11 +26,11 @@ type Query struct {
 	// Start and End select the incidents that were present at any time between them. A Start at the Unix epoch or
 	// before asks for all that are stored.
 	Start, End time.Time
-	// Examine detects incidents in the parts of that time that the record does not cover. An ID always does.
+	// Examine detects incidents in the parts of that time that the history does not cover. An ID always does.
 	Examine bool
 	// Count adds exact counts to the incident that ID selects, where its spans allow that.
 	Count bool
-	// CountedSpans has the counts come with their spans, which the record does not keep.
+	// CountedSpans has the counts come with their spans, which the history does not keep.
 	CountedSpans bool
 	// Firing selects the incidents whose alert fires, whatever their time.
 	Firing bool
@@ -131,9 +131,9 @@ func (h *History) cut(limit int) {
 }
 
 // list returns the incidents of one tenant, the record of their retention, and what they lack.
-func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*record, kept retention.Limit, lacks findings.Lacks, err error) {
+func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*incident, kept retention.Limit, lacks findings.Lacks, err error) {
 	user := redact.FromContext(ctx)
-	s, lacks, err := k.read(ctx, d.id, func(r *record) bool {
+	s, lacks, err := k.read(ctx, d.id, func(r *incident) bool {
 		isCurrent := r.isOpen() || r.isFiring()
 		return isCurrent || r.PartOf != "" || q.selects(r)
 	})
@@ -147,7 +147,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	if q.ID == "" && s.Dropped > q.Start.UnixMilli() {
 		lacks.Add(findings.NewLack(findings.LackRemoved, "incidents that ended before %s may have been removed (findings.max_bytes)", time.UnixMilli(s.Dropped+1000).UTC().Format(time.RFC3339)))
 	}
-	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return !r.restrict(user) })
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *incident) bool { return !r.restrict(user) })
 	now := time.Now()
 	asked := findings.Period{Start: q.Start, End: earlier(q.End, now)}
 	lately := now.Add(-2*k.cfg.HistoryInterval - k.o.QueryOffset)
@@ -182,7 +182,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 		lacks.Add(s.Examined.lacksIn(asked)...)
 	}
 	if user == nil && !q.onlyStored {
-		gaps = append(gaps, s.periodsOf(now, func(r *record) bool { return r.Recompute && q.selects(r) })...)
+		gaps = append(gaps, s.periodsOf(now, func(r *incident) bool { return r.Recompute && q.selects(r) })...)
 	}
 	if request := s.request(gaps, now); len(request.Gaps) > 0 {
 		request.Causes = true
@@ -218,12 +218,12 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 			r.standIns = s.standInsOf(r)
 		}
 	}
-	return slices.DeleteFunc(s.Incidents, func(r *record) bool {
+	return slices.DeleteFunc(s.Incidents, func(r *incident) bool {
 		return r.PartOf != "" || !r.isListed() && q.ID == "" || !q.selects(r) || !r.concerns(ctx, q.Service)
 	}), kept, lacks, nil
 }
 
-func (q *Query) selects(r *record) bool {
+func (q *Query) selects(r *incident) bool {
 	if q.ID != "" {
 		return r.ID == q.ID
 	}
@@ -234,7 +234,7 @@ func (q *Query) selects(r *record) bool {
 }
 
 // concerns reports whether an incident is in the environment of a context, and affects a service unless that is "".
-func (r *record) concerns(ctx context.Context, service string) bool {
+func (r *incident) concerns(ctx context.Context, service string) bool {
 	f := r.Finding
 	if environment, selected := frontend.EnvironmentOf(ctx); selected && !isIn(f, environment) {
 		return false
@@ -246,7 +246,7 @@ func (r *record) concerns(ctx context.Context, service string) bool {
 
 // restrict reports whether a user may see an incident: only if all spans of its service are in their namespaces. It
 // removes the details unless that holds for every service that the finding names.
-func (r *record) restrict(user *redact.Reader) bool {
+func (r *incident) restrict(user *redact.Reader) bool {
 	if user == nil {
 		return true
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -42,13 +42,13 @@ const (
 )
 
 // advance applies an observation, and returns the incidents that have taken the words of a finding.
-func (s *state) advance(o *observation) (revised map[*record]bool) {
+func (s *state) advance(o *observation) (revised map[*incident]bool) {
 	s.updateConditions(o)
 	current, unassigned := s.assign(o)
 	if s.split(current, o) {
 		current, unassigned = s.assign(o)
 	}
-	revised = map[*record]bool{}
+	revised = map[*incident]bool{}
 	for _, r := range s.Incidents {
 		if current[r] != nil {
 			revised[r] = s.grow(r, current, o)
@@ -85,9 +85,9 @@ func byAdmission(a, b *findings.Finding) int {
 }
 
 // admit returns the incident that returns or begins with a finding, or nil if the finding gets none.
-func (s *state) admit(found *findings.Finding, current map[*record]*findings.Finding, o *observation) *record {
+func (s *state) admit(found *findings.Finding, current map[*incident]*findings.Finding, o *observation) *incident {
 	// One incident can have the conditions of several entries, and each has a finding while none is explained.
-	hasItsHarm := func(r *record) bool {
+	hasItsHarm := func(r *incident) bool {
 		return found.Provisional && r.sharesCondition(found) && r.bondTo(found, o) != unrelated
 	}
 	if r := s.find(hasItsHarm); r != nil {
@@ -97,7 +97,7 @@ func (s *state) admit(found *findings.Finding, current map[*record]*findings.Fin
 	f := found.From(s.startOfNew(found, current))
 	isOwnGap := !o.onDemand && (s.Downtime.explains(f, o.at) || s.Deleted.explains(f, o.at))
 	isPast := f.Until != 0 && (isOwnGap || o.onDemand || elapsed(f.Until, o.now()) > o.hold) // nobody is notified
-	r := s.find(func(r *record) bool { return r.returnsAs(f, o) })
+	r := s.find(func(r *incident) bool { return r.returnsAs(f, o) })
 	isNew := !o.onDemand && (r == nil || !r.isOpen())
 	switch {
 	case isNew && (f.Until == 0 && isOwnGap || f.Until != 0 && f.Until <= s.Dropped || o.mayNotHaveRead(f)):
@@ -119,8 +119,8 @@ func (s *state) admit(found *findings.Finding, current map[*record]*findings.Fin
 }
 
 // begin opens an incident.
-func (s *state) begin(f *findings.Finding, o *observation) *record {
-	r := &record{ID: s.newID(f), Since: f.Since, Opened: o.now(), AlertSince: f.Since, OnDemand: o.onDemand}
+func (s *state) begin(f *findings.Finding, o *observation) *incident {
+	r := &incident{ID: s.newID(f), Since: f.Since, Opened: o.now(), AlertSince: f.Since, OnDemand: o.onDemand}
 	r.replace(f, o)
 	s.Incidents = append(s.Incidents, r)
 	return r
@@ -128,7 +128,7 @@ func (s *state) begin(f *findings.Finding, o *observation) *record {
 
 // returnsAs reports whether a finding is the fault of an incident that is over. Without a pause, the detection has
 // parted the two because the second is another fault, or sharply worse.
-func (r *record) returnsAs(f *findings.Finding, o *observation) bool {
+func (r *incident) returnsAs(f *findings.Finding, o *observation) bool {
 	pause := elapsed(r.Finding.Until, f.Since)
 	mayReturn := r.isOpen() || r.Opened == o.now() // the past gets the IDs that it would have had at its time
 	switch {
@@ -143,11 +143,11 @@ func (r *record) returnsAs(f *findings.Finding, o *observation) bool {
 
 // split takes back the recent returns that their findings now show to be other faults, or to have had no pause. It
 // reports whether there were any.
-func (s *state) split(current map[*record]*findings.Finding, o *observation) (isUndone bool) {
+func (s *state) split(current map[*incident]*findings.Finding, o *observation) (isUndone bool) {
 	for r, f := range current {
 		// Without an explanation a return can be taken back at any time, unless it has woken somebody.
 		isRecent := r.Provisional && r.Notified <= r.Finding.Since || !r.Provisional && !isSettled(r.Finding, r.Seen)
-		spell := s.find(func(o *record) bool { return o.PartOf == r.ID })
+		spell := s.find(func(o *incident) bool { return o.PartOf == r.ID })
 		if !r.isOpen() || r.Reduced == Deleted || !isRecent || spell == nil {
 			continue
 		}
@@ -162,7 +162,7 @@ func (s *state) split(current map[*record]*findings.Finding, o *observation) (is
 
 // mergeIntoPlaces resolves the incidents that the one of a node or a zone has taken in. They need not wait, because
 // their alerts go on for it: see standsInFor.
-func (s *state) mergeIntoPlaces(current map[*record]*findings.Finding) {
+func (s *state) mergeIntoPlaces(current map[*incident]*findings.Finding) {
 	for _, r := range s.Incidents {
 		if !r.isOpen() || current[r] != nil {
 			continue
@@ -175,7 +175,7 @@ func (s *state) mergeIntoPlaces(current map[*record]*findings.Finding) {
 }
 
 // retract marks the incidents about missing calls that were not found again, after spans of their time had arrived.
-func (s *state) retract(current map[*record]*findings.Finding, o *observation) {
+func (s *state) retract(current map[*incident]*findings.Finding, o *observation) {
 	for _, r := range s.Incidents {
 		began := func(p findings.Period) bool {
 			return r.Finding.Since >= p.Start.UnixMilli() && r.Finding.Since < p.End.UnixMilli()
@@ -188,7 +188,7 @@ func (s *state) retract(current map[*record]*findings.Finding, o *observation) {
 }
 
 // endIfOver resolves an open incident whose problem has not been seen for long enough. f is its finding, or nil.
-func (s *state) endIfOver(r *record, f *findings.Finding, o *observation) {
+func (s *state) endIfOver(r *incident, f *findings.Finding, o *observation) {
 	hasVanished := f == nil && r.Finding.Until == 0
 	wait := o.hold
 	switch {
@@ -211,9 +211,9 @@ func (s *state) endIfOver(r *record, f *findings.Finding, o *observation) {
 }
 
 // endVanished resolves an incident that is no longer found, although it was never seen to end.
-func (s *state) endVanished(r *record, o *observation) {
-	host := s.find(func(other *record) bool { return other.tookIn(r) && r.isEarlyViewOf(other) })
-	goesOn := func(other *record) bool { return other.tookIn(r) && other.end() == 0 && other.Quiet == 0 }
+func (s *state) endVanished(r *incident, o *observation) {
+	host := s.find(func(other *incident) bool { return other.tookIn(r) && r.isEarlyViewOf(other) })
+	goesOn := func(other *incident) bool { return other.tookIn(r) && other.end() == 0 && other.Quiet == 0 }
 	switch {
 	case r.Retracted, r.Reduced == Deleted:
 		r.resolve(Withdrawn)
@@ -232,21 +232,21 @@ func (s *state) endVanished(r *record, o *observation) {
 }
 
 // tookIn reports whether an incident has been found since another vanished, and includes the place of that one.
-func (r *record) tookIn(vanished *record) bool {
+func (r *incident) tookIn(vanished *incident) bool {
 	own, f := r.Finding, vanished.Finding
 	includes := slices.Contains(own.Services(), f.Service) || r.Namespaces[f.Service] != nil || r.Key == vanished.Key
 	return includes && r.isListed() && r.Seen > vanished.Seen && isIn(own, f.Environment) && coincide(own, f)
 }
 
 // isEarlyViewOf reports whether an incident only keeps a blame that the detection has given up, and nobody knows of it.
-func (r *record) isEarlyViewOf(host *record) bool {
+func (r *incident) isEarlyViewOf(host *incident) bool {
 	isLinked := r.Previous != "" || r.Next != ""
 	isAsSevere := rankOf(host.Finding.Severity) >= max(rankOf(r.Finding.Severity), rankOf(findings.Major))
 	return !r.isTold() && !isLinked && isAsSevere && elapsed(r.Since, host.Since) <= settlesAfter
 }
 
 // resolve ends an incident. outcome is empty after a recovery.
-func (r *record) resolve(outcome Outcome) {
+func (r *incident) resolve(outcome Outcome) {
 	r.Outcome = cmp.Or(outcome, r.Outcome)
 	r.Until = max(r.Lasted, r.Since+1)
 	r.endConditions()
@@ -276,12 +276,12 @@ func (s *state) abandon(l limits.Findings) {
 }
 
 // linkWorsenings links the incidents that have just been found with those that they are a worse form of.
-func (s *state) linkWorsenings(current map[*record]*findings.Finding) {
+func (s *state) linkWorsenings(current map[*incident]*findings.Finding) {
 	for _, r := range s.Incidents {
 		if current[r] == nil || r.PartOf != "" || r.Previous != "" {
 			continue
 		}
-		mild := s.find(func(o *record) bool { return o.PartOf == "" && o.Next == "" && o.isListed() && o.worsensTo(r) })
+		mild := s.find(func(o *incident) bool { return o.PartOf == "" && o.Next == "" && o.isListed() && o.worsensTo(r) })
 		if mild != nil {
 			mild.Next, r.Previous = r.ID, mild.ID
 		}
@@ -289,7 +289,7 @@ func (s *state) linkWorsenings(current map[*record]*findings.Finding) {
 }
 
 // worsensTo reports whether an incident has ended as a worse one began in its place.
-func (r *record) worsensTo(next *record) bool {
+func (r *incident) worsensTo(next *incident) bool {
 	old, f := r.Finding, next.Finding
 	pause := elapsed(r.end(), f.Since)
 	if r.Key != next.Key || old.Environment != f.Environment || r.end() == 0 || f.Since <= old.Since || pause.Abs() >= settlesAfter {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -63,7 +63,7 @@ func (s *state) see(t *testing.T, at float64, sketches ...string) {
 	for _, text := range sketches {
 		o.found = append(o.found, sketch(text))
 	}
-	starts := map[*record]int64{}
+	starts := map[*incident]int64{}
 	for _, r := range s.Incidents {
 		starts[r] = r.Since
 	}
@@ -331,7 +331,7 @@ func TestEarlyViewOfAnotherIncidentIsNotListed(t *testing.T) {
 			for at := 3.0; at < 20; at++ {
 				s.see(t, at, c.other)
 			}
-			isKept := s.find(func(r *record) bool { return r.Finding.Kind == findings.Slow && r.isListed() }) != nil
+			isKept := s.find(func(r *incident) bool { return r.Finding.Kind == findings.Slow && r.isListed() }) != nil
 			if isKept != c.isKept || len(s.Incidents) != 2 {
 				t.Errorf("the incident is listed: %t, and %d IDs are left", isKept, len(s.Incidents))
 			}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 )
@@ -28,7 +28,7 @@ func TestIncidentOfReleaseIsMasked(t *testing.T) {
 		} else {
 			r.Facts.Title[0].Values[0] = quote
 		}
-		data, err := json.Marshal(&state{Incidents: []*record{r}})
+		data, err := json.Marshal(&state{Incidents: []*incident{r}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage"
@@ -315,7 +315,7 @@ func (m *model) changeFault(service string) {
 }
 
 func (m *model) reviewAny() {
-	open := slices.DeleteFunc(m.state().Incidents, func(r *record) bool { return !r.isOpen() })
+	open := slices.DeleteFunc(m.state().Incidents, func(r *incident) bool { return !r.isOpen() })
 	if len(open) == 0 {
 		return
 	}
@@ -343,7 +343,7 @@ func (m *model) settle() {
 	all, _ := readReviews(m.t.Context(), m.store, acme)
 	m.set(func() {
 		for _, f := range m.found {
-			r := s.find(func(r *record) bool { return r.isOpen() && r.Key == f.Incident })
+			r := s.find(func(r *incident) bool { return r.isOpen() && r.Key == f.Incident })
 			if f.Until == 0 && (r == nil || rankOf(r.Finding.Severity) < rankOf(f.Severity)) {
 				m.fail("the fault of %s has the incident %+v", f.Service, r)
 			}
@@ -430,7 +430,7 @@ func (m *model) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		p := m.pages[receiver][a.Fingerprint]
 		delete(m.pages[receiver], a.Fingerprint)
-		m.checkResolution(receiver, p, s.find(func(r *record) bool { return r.ID == p.incident }), Outcome(a.Annotations["outcome"]))
+		m.checkResolution(receiver, p, s.find(func(r *incident) bool { return r.ID == p.incident }), Outcome(a.Annotations["outcome"]))
 	})
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(""))}, nil
 }
@@ -446,7 +446,7 @@ func (m *model) open(receiver, fingerprint string, labels map[string]string) {
 	m.pages[receiver][fingerprint] = p
 }
 
-func (m *model) checkResolution(receiver string, p page, r *record, outcome Outcome) {
+func (m *model) checkResolution(receiver string, p page, r *incident, outcome Outcome) {
 	if r == nil { // its opening was muted, or has lost its details
 		return
 	}

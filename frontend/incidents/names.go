@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -27,7 +27,7 @@ var errIncomplete = errors.New("some spans could not be read")
 
 // remainingNames returns the names that recent spans have, as shortName cuts them. For open incidents it also searches
 // the time before them: a service that is dead has no recent spans, and its alert must keep its name.
-func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, stripped []*record) (map[string]bool, error) {
+func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, stripped []*incident) (map[string]bool, error) {
 	now := time.Now()
 	searched := findings.Period{Start: now.Add(-nameRange), End: now}
 	for _, r := range stripped {
@@ -104,8 +104,8 @@ func (k *Keeper) addNames(ctx context.Context, id tenant.ID, names map[string]bo
 }
 
 // addEnvironments adds those that have spans in a period, or since the first of some incidents.
-func (k *Keeper) addEnvironments(ctx context.Context, id tenant.ID, names map[string]bool, stripped []*record, p findings.Period) error {
-	if !slices.ContainsFunc(stripped, func(r *record) bool { return alertEnvironment(r.Finding) != "" }) {
+func (k *Keeper) addEnvironments(ctx context.Context, id tenant.ID, names map[string]bool, stripped []*incident, p findings.Period) error {
+	if !slices.ContainsFunc(stripped, func(r *incident) bool { return alertEnvironment(r.Finding) != "" }) {
 		return nil
 	}
 	for _, r := range stripped {

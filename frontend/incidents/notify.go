@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/frontend/analysis/findings/lines"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings/lines"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -47,14 +47,14 @@ func (k *Keeper) deliveriesOf(ctx context.Context, id tenant.ID) func() *notify.
 	return sync.OnceValue(func() *notify.Deliveries { return k.o.Notifier.Deliveries(ctx, id) })
 }
 
-func (k *Keeper) firingAlert(id tenant.ID, r *record, standIns []string) *Alert {
+func (k *Keeper) firingAlert(id tenant.ID, r *incident, standIns []string) *Alert {
 	a := k.routed(id, r, r.alert())
 	a.StandIns = standIns
 	return &a
 }
 
 // routed returns what routes and mutes see of one of an incident's alerts.
-func (k *Keeper) routed(id tenant.ID, r *record, stored storedAlert) Alert {
+func (k *Keeper) routed(id tenant.ID, r *incident, stored storedAlert) Alert {
 	a := Alert{ID: stored.ID, Labels: k.withTenant(id, r.withOwner(stored.Labels))}
 	a.ServiceNamespace, a.DependencyNamespace = serviceNamespaces(r.Finding, stored.Labels)
 	if stored.Shared {
@@ -96,7 +96,7 @@ func (k *Keeper) withTenant(id tenant.ID, stored map[string]string) map[string]s
 }
 
 // latestAlertOf returns the present form of an incident's latest alert. A stand-in has the text and the outcome of its host.
-func (w *worker) latestAlertOf(s *state, r *record) Alert {
+func (w *worker) latestAlertOf(s *state, r *incident) Alert {
 	a := w.alertOf(s, r, r.alert())
 	a.StandIns = s.standInsOf(r)
 	if host := s.hostOf(r); r.standsInFor(host) {
@@ -109,7 +109,7 @@ func (w *worker) latestAlertOf(s *state, r *record) Alert {
 }
 
 // alertOf returns the present form of one of an incident's alerts.
-func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
+func (w *worker) alertOf(s *state, r *incident, stored storedAlert) Alert {
 	a := w.routed(w.id, r, stored)
 	a.Verbatim = verbatimOf(&a)
 	a.StartsAt = time.UnixMilli(r.AlertSince)
@@ -136,7 +136,7 @@ func (w *worker) alertOf(s *state, r *record, stored storedAlert) Alert {
 	a.Successor = stored.Next
 	outcome := stored.Outcome
 	explanation := explanations[outcome]
-	if worse := s.find(func(o *record) bool { return o.ID == r.Next }); worse != nil && outcome == "" {
+	if worse := s.find(func(o *incident) bool { return o.ID == r.Next }); worse != nil && outcome == "" {
 		outcome = Worsened
 		worse.Finding.Describe(time.Now())
 		explanation = "It became worse, and continues as: " + worse.Finding.Title

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/conditions"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 // observation is the result of one detection, and the input of the state machine.
@@ -18,9 +18,9 @@ type observation struct {
 	// onDemand is set if a reader has made it, whose copy of the state is never stored.
 	onDemand bool
 	// conditions has the present form of all that were judged. isUnjudged is set if some were not.
-	conditions []conditions.Condition
+	conditions []paging.Condition
 	isUnjudged bool
-	// namespaces is as in record, for all services that the findings name.
+	// namespaces is as in incident, for all services that the findings name.
 	namespaces map[string][]string
 	// partial is set if some spans could not be read, and cut if a limit or a failed check may have left findings out.
 	partial, cut bool
@@ -38,7 +38,7 @@ type observation struct {
 	// late are the periods that were examined again because spans had arrived in them, and recomputed the incidents
 	// that were because of a deletion.
 	late       []findings.Period
-	recomputed []*record
+	recomputed []*incident
 }
 
 // now returns at in Unix milliseconds.
@@ -47,7 +47,7 @@ func (o *observation) now() int64 { return o.at.UnixMilli() }
 // mayNotHaveRead reports whether the calls that a finding misses may be among the unread spans. Package conditions
 // has checked that for one that fires.
 func (o *observation) mayNotHaveRead(f *findings.Finding) bool {
-	fires := slices.ContainsFunc(f.Conditions, func(c conditions.Condition) bool { return c.IsFiring() })
+	fires := slices.ContainsFunc(f.Conditions, func(c paging.Condition) bool { return c.IsFiring() })
 	return o.partial && missesCalls(f) && !fires
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -52,7 +52,7 @@ type owner struct {
 }
 
 // ownerLabels returns the copied labels for a blame, or nil.
-func (r *record) ownerLabels(b blame) map[string]string {
+func (r *incident) ownerLabels(b blame) map[string]string {
 	at := slices.IndexFunc(r.Owners, func(o owner) bool { return o.Blame == b })
 	if at < 0 || len(r.Owners[at].Attributes) == 0 {
 		return nil
@@ -65,7 +65,7 @@ func (r *record) ownerLabels(b blame) map[string]string {
 }
 
 // withOwner returns the stored labels of an alert together with the copied ones.
-func (r *record) withOwner(stored map[string]string) map[string]string {
+func (r *incident) withOwner(stored map[string]string) map[string]string {
 	labels := map[string]string{}
 	maps.Copy(labels, r.ownerLabels(blameOf(stored)))
 	maps.Copy(labels, stored)
@@ -74,7 +74,7 @@ func (r *record) withOwner(stored map[string]string) map[string]string {
 
 // addOwner completes the labels by which the alert of a place differs for one service. An empty value removes the
 // label of another service.
-func (r *record) addOwner(affected map[string]string) {
+func (r *incident) addOwner(affected map[string]string) {
 	for _, o := range r.Owners {
 		for key := range o.Attributes {
 			affected[limits.AttributeLabel(key)] = ""
@@ -88,7 +88,7 @@ func blameOfAffected(labels map[string]string) blame {
 }
 
 // withoutOwner returns the present blames of an incident that have no owner yet. One that an alert has stays without.
-func (r *record) withoutOwner() (missing []blame) {
+func (r *incident) withoutOwner() (missing []blame) {
 	settled := map[blame]bool{}
 	for _, o := range r.Owners {
 		settled[o.Blame] = true
@@ -110,7 +110,7 @@ func (r *record) withoutOwner() (missing []blame) {
 }
 
 // hasOwnerFrom reports whether an owner of an incident was read from the spans of a period.
-func (r *record) hasOwnerFrom(p findings.Period) bool {
+func (r *incident) hasOwnerFrom(p findings.Period) bool {
 	return slices.ContainsFunc(r.Owners, func(o owner) bool {
 		return len(o.Attributes) > 0 && o.From.Time().Before(p.End) && o.To.Time().After(p.Start)
 	})
@@ -118,7 +118,7 @@ func (r *record) hasOwnerFrom(p findings.Period) bool {
 
 // addOwnerNames adds the values of owners that remaining spans have: those of the last hour, and for an open incident
 // those from which it has read them.
-func (k *Keeper) addOwnerNames(ctx context.Context, id tenant.ID, names map[string]bool, stripped []*record) error {
+func (k *Keeper) addOwnerNames(ctx context.Context, id tenant.ID, names map[string]bool, stripped []*incident) error {
 	add := func(services []string, key string, from, to rollups.Minute) error {
 		series, err := k.readAttributes(ctx, id, services, []string{key}, from, to)
 		for _, s := range series {
@@ -161,7 +161,7 @@ func (k *Keeper) addOwnerNames(ctx context.Context, id tenant.ID, names map[stri
 }
 
 // eraseOwners removes the names that are not known from the owners of an incident, as eraseLabels does from its alerts.
-func (r *record) eraseOwners(known func(name string) bool) {
+func (r *incident) eraseOwners(known func(name string) bool) {
 	for i := range r.Owners {
 		o := &r.Owners[i]
 		for _, name := range []*string{&o.Blame.Service, &o.Blame.Namespace, &o.Blame.Dependency, &o.Of} {

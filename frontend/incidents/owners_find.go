@@ -26,9 +26,9 @@ func (w *worker) findOwners(ctx context.Context, s *state, keys []string, at tim
 	}
 	limited, cancel := context.WithTimeout(ctx, w.cfg.Timeout/4)
 	defer cancel()
-	isRecent := func(r *record) bool { return !r.isOpen() && r.Seen == at.UnixMilli() }
+	isRecent := func(r *incident) bool { return !r.isOpen() && r.Seen == at.UnixMilli() }
 	var firstErr error
-	for _, isDue := range []func(*record) bool{(*record).isOpen, isRecent} {
+	for _, isDue := range []func(*incident) bool{(*incident).isOpen, isRecent} {
 		for _, r := range s.Incidents {
 			if r.PartOf == "" && isDue(r) {
 				firstErr = cmp.Or(firstErr, w.addOwners(limited, r, keys, at))
@@ -41,7 +41,7 @@ func (w *worker) findOwners(ctx context.Context, s *state, keys []string, at tim
 }
 
 // addOwners adds the owners that an incident lacks. A dependency is the owner if it is a service, and else its caller is.
-func (w *worker) addOwners(ctx context.Context, r *record, keys []string, now time.Time) error {
+func (w *worker) addOwners(ctx context.Context, r *incident, keys []string, now time.Time) error {
 	missing := r.withoutOwner()
 	var services []string
 	for _, b := range missing {

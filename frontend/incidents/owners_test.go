@@ -12,7 +12,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
@@ -128,8 +128,8 @@ func TestRoutesByTeam(t *testing.T) {
 
 // ownerOf returns the copied labels that a new incident gets.
 func (s *shop) ownerOf(f findings.Finding) string {
-	r := &record{Finding: &f}
-	s.worker.findOwners(s.t.Context(), &state{Incidents: []*record{r}}, []string{"team"}, time.Now())
+	r := &incident{Finding: &f}
+	s.worker.findOwners(s.t.Context(), &state{Incidents: []*incident{r}}, []string{"team"}, time.Now())
 	return r.listed().Owner["team"]
 }
 
@@ -244,7 +244,7 @@ func TestSeriesObeyRestrictionsAndDeletions(t *testing.T) {
 
 func TestCallerDoesNotLearnTheTeamOfItsDependency(t *testing.T) {
 	f := &findings.Finding{Service: "web", Dependency: "pay"}
-	r := &record{Finding: f, Namespaces: map[string][]string{"web": {"front"}, "pay": {"money"}}}
+	r := &incident{Finding: f, Namespaces: map[string][]string{"web": {"front"}, "pay": {"money"}}}
 	r.Owners = []owner{{Blame: blame{Service: "web", Dependency: "pay"}, Of: "pay", Attributes: map[string]string{"team": "billing"}}}
 	if !r.restrict(redact.Parse("front,money")) || r.listed().Owner["team"] != "billing" {
 		t.Errorf("the user of both namespaces sees %v", r.listed().Owner)
@@ -255,12 +255,12 @@ func TestCallerDoesNotLearnTheTeamOfItsDependency(t *testing.T) {
 }
 
 func TestManyOwnersCostAnIncidentNoDetails(t *testing.T) {
-	r := &record{Finding: &findings.Finding{Service: "web", Summary: "The zone fails."}}
+	r := &incident{Finding: &findings.Finding{Service: "web", Summary: "The zone fails."}}
 	for i := range 200 {
 		name := fmt.Sprint("service-", i)
 		r.Owners = append(r.Owners, owner{Blame: blame{Service: name}, Of: name, Attributes: map[string]string{"team": "the-team-of-" + name}})
 	}
-	if _, err := (&state{Incidents: []*record{r}}).encode(time.Now(), 1<<20); err != nil || r.Reduced != "" {
+	if _, err := (&state{Incidents: []*incident{r}}).encode(time.Now(), 1<<20); err != nil || r.Reduced != "" {
 		t.Errorf("reduced: %q, %v", r.Reduced, err)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -18,16 +18,16 @@ import (
 // there was enough evidence against the place.
 
 // hostOf returns the incident of a place that has taken another in, or nil.
-func (s *state) hostOf(r *record) *record {
+func (s *state) hostOf(r *incident) *incident {
 	if r.isOpen() || r.MergedInto == "" || r.Outcome != Merged {
 		return nil
 	}
-	return s.find(func(o *record) bool { return o.ID == r.MergedInto })
+	return s.find(func(o *incident) bool { return o.ID == r.MergedInto })
 }
 
 // standsInFor reports whether the alert of a merged incident speaks for that of its host, which may be nil. It goes on
 // until that ends or becomes more severe, so that nobody is paged again for a better explanation.
-func (r *record) standsInFor(host *record) bool {
+func (r *incident) standsInFor(host *incident) bool {
 	if host == nil || r.Labels == nil || host.Labels == nil {
 		return false
 	}
@@ -35,7 +35,7 @@ func (r *record) standsInFor(host *record) bool {
 }
 
 // standInsOf returns the IDs of the alerts that speak for the latest one of an incident.
-func (s *state) standInsOf(host *record) (ids []string) {
+func (s *state) standInsOf(host *incident) (ids []string) {
 	for _, r := range s.Incidents {
 		if r.MergedInto == host.ID && r.standsInFor(s.hostOf(r)) {
 			ids = append(ids, r.alertID())
@@ -45,8 +45,8 @@ func (s *state) standInsOf(host *record) (ids []string) {
 }
 
 // placeWith returns the incident of a place that includes the service and the time of another incident, or nil.
-func (s *state) placeWith(r *record) *record {
-	return s.find(func(o *record) bool {
+func (s *state) placeWith(r *incident) *incident {
+	return s.find(func(o *incident) bool {
 		place := o.Finding
 		if o == r || place.Place == nil || !isIn(place, r.Finding.Environment) {
 			return false
@@ -57,7 +57,7 @@ func (s *state) placeWith(r *record) *record {
 }
 
 // sufferers returns the services of a place's incident, including those that its latest finding lacks.
-func (r *record) sufferers() []findings.Sufferer {
+func (r *incident) sufferers() []findings.Sufferer {
 	all := slices.Clone(r.Finding.Place.Services)
 	for _, name := range slices.Sorted(maps.Keys(r.Namespaces)) {
 		if !slices.ContainsFunc(all, func(s findings.Sufferer) bool { return s.Name == name }) {
@@ -68,7 +68,7 @@ func (r *record) sufferers() []findings.Sufferer {
 }
 
 // affected returns, for the incident of a place, how its alert differs for each of its services.
-func (r *record) affected() (all []receivers.Affected) {
+func (r *incident) affected() (all []receivers.Affected) {
 	f := r.Finding
 	if f.Place == nil {
 		return nil
@@ -91,7 +91,7 @@ func (r *record) affected() (all []receivers.Affected) {
 }
 
 // keepSufferers leaves only some services in the incident of a place.
-func (r *record) keepSufferers(keeps func(findings.Sufferer) bool) {
+func (r *incident) keepSufferers(keeps func(findings.Sufferer) bool) {
 	f := r.Finding
 	kept := slices.DeleteFunc(r.sufferers(), func(s findings.Sufferer) bool { return !keeps(s) })
 	f.Place = &findings.Place{Kind: f.Place.Kind, Services: append([]findings.Sufferer{}, kept...)}
@@ -105,7 +105,7 @@ func (r *record) keepSufferers(keeps func(findings.Sufferer) bool) {
 }
 
 // restrictPlace is restrict for the incident of a place. A user sees it if one of their services suffers.
-func (r *record) restrictPlace(hidden func(service string) bool) bool {
+func (r *incident) restrictPlace(hidden func(service string) bool) bool {
 	all := r.sufferers()
 	own := slices.DeleteFunc(slices.Clone(all), func(s findings.Sufferer) bool { return hidden(s.Name) })
 	if len(own) == 0 || len(own) == len(all) {
@@ -125,7 +125,7 @@ func (r *record) restrictPlace(hidden func(service string) bool) bool {
 
 // addPlaces adds the nodes, zones and namespaces that the services of a place's incident had as it began. A dead node has
 // no later spans.
-func (k *Keeper) addPlaces(ctx context.Context, id tenant.ID, names map[string]bool, r *record) error {
+func (k *Keeper) addPlaces(ctx context.Context, id tenant.ID, names map[string]bool, r *incident) error {
 	since := time.UnixMilli(r.Finding.Since)
 	from := rollups.Of(since.Add(-traceReach))
 	to := rollups.Of(since.Add(traceReach))

@@ -18,7 +18,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage"
@@ -441,7 +441,7 @@ func TestServiceThatLeavesANodeIsResolved(t *testing.T) {
 		w := s.newWorker(tenant.Single, duty.NewState(s.o.Store, tenant.Single, dutyName))
 		place := &findings.Place{Kind: findings.Node, Services: []findings.Sufferer{{Name: "cart"}, {Name: "geo"}, {Name: "ads"}}}
 		f := &findings.Finding{Service: "cart", Dependency: "node-1", Severity: findings.Major, Place: place}
-		all := &state{Incidents: []*record{{ID: "one", Finding: f}}}
+		all := &state{Incidents: []*incident{{ID: "one", Finding: f}}}
 		all.notify(time.Now(), limits.Findings{Notify: true, MinSeverity: string(findings.Major)}, true)
 		w.alerts = w.alertsOf(all, time.Now())
 		place.Services = place.Services[:2]
@@ -459,8 +459,8 @@ func TestServiceThatLeavesANodeIsResolved(t *testing.T) {
 func TestReplacedAlertReachesNoOtherTeam(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		w := s.newWorker(tenant.Single, duty.NewState(s.o.Store, tenant.Single, dutyName))
-		r := &record{ID: "one", Finding: &findings.Finding{Service: "cart", Severity: findings.Major}}
-		all := &state{Incidents: []*record{r}}
+		r := &incident{ID: "one", Finding: &findings.Finding{Service: "cart", Severity: findings.Major}}
+		all := &state{Incidents: []*incident{r}}
 		settings := limits.Findings{Notify: true, MinSeverity: string(findings.Major)}
 		all.notify(time.Now(), settings, true)
 		place := &findings.Place{Kind: findings.Node, Services: []findings.Sufferer{{Name: "cart"}, {Name: "ads"}}}

@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
-// Findings answers a request from the record, and detects what that does not cover. source is the querier for the
+// Findings answers a request from the history, and detects what that does not cover. source is the querier for the
 // user in the context. k may be nil, and everything is then detected by the rules in the request.
 func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request) (*findings.Answer, error) {
 	out, err := k.findings(ctx, source, id, r, nil)
@@ -35,12 +35,12 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 	if crowded && r.Service != "" || len(r.AnyOf) > 0 { // its findings may be among those that were left out
 		s, late = &state{}, nil
 	}
-	lacksDetails := func(stored *record) bool {
+	lacksDetails := func(stored *incident) bool {
 		return stored.overlaps(asked) && (stored.Recompute || stored.Reduced == TooLarge)
 	}
 	gaps := slices.Concat(late, k.gapAfter(s, asked), s.periodsOf(r.End, lacksDetails))
-	// The record has what became of an incident, and a range that ends inside it needs the form that it had then.
-	outlasting := map[*record]*findings.Finding{}
+	// The history has what became of an incident, and a range that ends inside it needs the form that it had then.
+	outlasting := map[*incident]*findings.Finding{}
 	for _, stored := range s.Incidents {
 		if max(s.Examined.Until, stored.end()) > r.End.UnixMilli() && stored.overlaps(findings.Period{Start: r.End, End: r.End}) {
 			outlasting[stored] = stored.soFar(r.End)
@@ -48,7 +48,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 		}
 	}
 	out := &TeamAnswer{Findings: []*findings.Finding{}, Sidecars: map[string]map[string]string{}}
-	var measured map[*record]bool
+	var measured map[*incident]bool
 	if request := s.request(gaps, r.End); len(request.Gaps) > 0 {
 		request.Now, request.Causes = r.Now, r.Causes
 		request.CausesBy = r.CausesBy
@@ -75,7 +75,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 			continue
 		}
 		spells := append(s.spellsBefore(stored), stored)
-		if !slices.ContainsFunc(spells, func(spell *record) bool { return spell.concerns(ctx, r.Service) }) {
+		if !slices.ContainsFunc(spells, func(spell *incident) bool { return spell.concerns(ctx, r.Service) }) {
 			continue
 		}
 		f := stored.Finding
@@ -94,7 +94,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 		if selected && f.Environment == environment {
 			f.Environment = ""
 		}
-		if !slices.ContainsFunc(spells, func(spell *record) bool { return spell.affects(team) }) {
+		if !slices.ContainsFunc(spells, func(spell *incident) bool { return spell.affects(team) }) {
 			out.hide(f)
 			continue
 		}
@@ -112,7 +112,7 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 }
 
 // isShown reports whether the pages of a time range show an incident.
-func (r *record) isShown() bool { return r.isListed() && !r.isDisplaced() && r.Reduced != Deleted }
+func (r *incident) isShown() bool { return r.isListed() && !r.isDisplaced() && r.Reduced != Deleted }
 
 // isCrowded reports whether so many incidents were present at once that a round may have left out others.
 func (s *state) isCrowded() bool {
@@ -131,16 +131,16 @@ func (s *state) isCrowded() bool {
 	return false
 }
 
-// usable returns the record for a period, its gaps before the newest minutes, and the warnings about it. It is empty if
+// usable returns the history for a period, its gaps before the newest minutes, and the warnings about it. It is empty if
 // the user may not read all of it, or if it cannot be read: the spans then answer.
 func (k *Keeper) usable(ctx context.Context, d *detector, p findings.Period) (s *state, gaps []findings.Period, warnings findings.Lacks) {
 	if k == nil || d.id.Many() {
 		return &state{}, nil, nil
 	}
 	restricted := redact.FromContext(ctx) != nil
-	s, lacks, err := k.read(ctx, d.id, func(r *record) bool { return r.isOpen() || !restricted && (r.overlaps(p) || r.PartOf != "") })
+	s, lacks, err := k.read(ctx, d.id, func(r *incident) bool { return r.isOpen() || !restricted && (r.overlaps(p) || r.PartOf != "") })
 	if err != nil {
-		return &state{}, nil, findings.Lacks{recordUnread}
+		return &state{}, nil, findings.Lacks{historyUnread}
 	}
 	warnings = k.warningsOf(d.id, s)
 	if restricted || len(lacks) > 0 {
@@ -153,8 +153,8 @@ func (k *Keeper) usable(ctx context.Context, d *detector, p findings.Period) (s 
 	return s, gaps, warnings
 }
 
-// read returns some incidents of a tenant's record, without what has expired or was deleted, and what they lack.
-func (k *Keeper) read(ctx context.Context, id tenant.ID, wanted func(*record) bool) (s *state, lacks findings.Lacks, err error) {
+// read returns some incidents of a tenant's history, without what has expired or was deleted, and what they lack.
+func (k *Keeper) read(ctx context.Context, id tenant.ID, wanted func(*incident) bool) (s *state, lacks findings.Lacks, err error) {
 	if err := take(ctx, k.listTurns); err != nil {
 		return nil, nil, err
 	}
@@ -165,7 +165,7 @@ func (k *Keeper) read(ctx context.Context, id tenant.ID, wanted func(*record) bo
 	keep := k.applyRetention(ctx, s, k.o.Limits(id).Findings)
 	s.expire(time.Now(), keep)
 	s.Examined.forget(later(time.Now().Add(-keep), time.UnixMilli(s.Dropped)))
-	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return !wanted(r) })
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *incident) bool { return !wanted(r) })
 	if len(s.Incidents) == 0 && s.Examined.Until == 0 {
 		return s, nil, nil
 	}
@@ -184,7 +184,7 @@ func (k *Keeper) read(ctx context.Context, id tenant.ID, wanted func(*record) bo
 // freshFor is how long a computation stands for the newest minutes.
 func (k *Keeper) freshFor() time.Duration { return min(k.cfg.Interval, time.Minute) }
 
-// gapAfter returns the part of a period that is newer than the record, unless the record is fresh.
+// gapAfter returns the part of a period that is newer than the history, unless the history is fresh.
 func (k *Keeper) gapAfter(s *state, p findings.Period) []findings.Period {
 	if s.Examined.Until == 0 {
 		return []findings.Period{p}
@@ -196,7 +196,7 @@ func (k *Keeper) gapAfter(s *state, p findings.Period) []findings.Period {
 }
 
 // periodsOf returns the times of the newest wanted incidents, up to an end.
-func (s *state) periodsOf(end time.Time, wanted func(*record) bool) (gaps []findings.Period) {
+func (s *state) periodsOf(end time.Time, wanted func(*incident) bool) (gaps []findings.Period) {
 	for _, r := range slices.Backward(s.Incidents) {
 		if wanted(r) && len(gaps) < findings.MaxFindings {
 			gaps = append(gaps, r.period(end))
@@ -205,7 +205,7 @@ func (s *state) periodsOf(end time.Time, wanted func(*record) bool) (gaps []find
 	return gaps
 }
 
-// newestKey identifies a detection in the minutes after a record.
+// newestKey identifies a detection in the minutes after a history.
 type newestKey struct {
 	id          tenant.ID
 	environment string
@@ -215,7 +215,7 @@ type newestKey struct {
 	minute      rollups.Minute
 }
 
-// examine runs a detection on demand. All readers of the minutes after the record share one.
+// examine runs a detection on demand. All readers of the minutes after the history share one.
 func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.Request) (*observed, error) {
 	until := time.UnixMilli(s.Examined.Until)
 	isNewest := s.Examined.Until != 0 && r.Count == nil && !s.unsettled && r.Start.Equal(until.Add(-overlap)) && r.Gaps[0].End.Equal(r.End) && r.End.After(until)
@@ -226,7 +226,7 @@ func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.
 		if known, ok := k.shared.Load(key); ok {
 			return known.(*observed), nil
 		}
-		r.Causes = true // without them its findings could not replace those of the record
+		r.Causes = true // without them its findings could not replace those of the history
 		r.CausesBy = time.Time{}
 	}
 	a, err := d.detect(ctx, r)
@@ -275,8 +275,8 @@ type observed struct {
 	at time.Time
 }
 
-// observation returns the input of the state machine for a reader's copy of the record. late are the gaps in which spans
-// have arrived since the record examined them. k may be nil.
+// observation returns the input of the state machine for a reader's copy of the history. late are the gaps in which spans
+// have arrived since the history examined them. k may be nil.
 func (k *Keeper) observation(a *observed, late []findings.Period) *observation {
 	o := &observation{at: a.at, found: a.Findings, hold: DefaultConfig().ResolveAfter, onDemand: true, conditions: a.Conditions, late: late, failed: a.Failed}
 	o.isUnjudged = true // a reader asks for only some time and environments

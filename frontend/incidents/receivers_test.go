@@ -191,9 +191,9 @@ func (p *pagedShop) until(last float64, want ...string) {
 }
 
 // only returns the one stored incident, apart from its earlier spells.
-func (p *pagedShop) only() *record {
+func (p *pagedShop) only() *incident {
 	p.shop.t.Helper()
-	all := slices.DeleteFunc(p.stored().Incidents, func(r *record) bool { return r.PartOf != "" })
+	all := slices.DeleteFunc(p.stored().Incidents, func(r *incident) bool { return r.PartOf != "" })
 	if len(all) != 1 {
 		text, _ := json.Marshal(titles(&History{Incidents: p.history(Query{})}))
 		p.shop.t.Fatalf("at minute %g, the incidents are %s", p.next-1, text)

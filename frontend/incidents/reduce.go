@@ -5,13 +5,13 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/shorten"
 )
 
 // reduce leaves only the place, the kind and the numbers of an incident's finding. It lists the fields that stay, so
 // that a new field of findings is removed by default.
-func (r *record) reduce(why Reason) {
+func (r *incident) reduce(why Reason) {
 	r.Counts = nil
 	r.Facts = nil
 	r.Minor = nil

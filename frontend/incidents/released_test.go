@@ -31,7 +31,7 @@ func TestIncidentOfRelease(t *testing.T) {
 }
 
 // storedByRelease returns the one incident of a release's object, of which nothing may be lost in reading.
-func storedByRelease(t *testing.T, commit string) *record {
+func storedByRelease(t *testing.T, commit string) *incident {
 	t.Helper()
 	raw, err := os.ReadFile("testdata/" + commit + ".state")
 	if err != nil {

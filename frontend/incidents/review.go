@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/document"
@@ -18,11 +18,11 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
-// Reviews have an object of their own: any frontend changes them, and an incident that is not in the record can
+// Reviews have an object of their own: any frontend changes them, and an incident that is not in the history can
 // have one. They hold nothing that spans have contributed in words.
 const (
 	reviewsObject, reviewsVersion = "reviews", 1
-	// maxReviews is about as many as the record has incidents.
+	// maxReviews is about as many as the history has incidents.
 	maxReviews = 2000
 )
 
@@ -49,7 +49,7 @@ type storedReview struct {
 	Severity findings.Severity `json:"severity"`
 	// OutsideProduction is set if the incident did not affect production then. A dismissal does not hold once it does.
 	OutsideProduction bool `json:"outsideProduction,omitempty"`
-	// Kind is set if the incident was not in the record, which may yet give it the ID of a minute nearby.
+	// Kind is set if the incident was not in the history, which may yet give it the ID of a minute nearby.
 	Kind findings.Kind `json:"kind,omitempty"`
 }
 
@@ -146,7 +146,7 @@ func (k *Keeper) Reviews(ctx context.Context, id tenant.ID, found []*findings.Fi
 	if user == nil || len(out) == 0 {
 		return out, nil
 	}
-	s, _, err := k.read(ctx, id, func(r *record) bool { return out[r.ID] != nil })
+	s, _, err := k.read(ctx, id, func(r *incident) bool { return out[r.ID] != nil })
 	if err != nil {
 		return nil, err
 	}
@@ -160,16 +160,16 @@ func (k *Keeper) Reviews(ctx context.Context, id tenant.ID, found []*findings.Fi
 }
 
 // addReviews sets the reviews of a tenant's incidents, and returns what they lack.
-func (k *Keeper) addReviews(ctx context.Context, id tenant.ID, records []*record) findings.Lacks {
+func (k *Keeper) addReviews(ctx context.Context, id tenant.ID, incidents []*incident) findings.Lacks {
 	var found []*findings.Finding
-	for _, r := range records {
+	for _, r := range incidents {
 		found = append(found, r.Finding)
 	}
 	byID, err := k.Reviews(ctx, id, found)
 	if err != nil {
 		return findings.Lacks{ReviewsUnread}
 	}
-	for _, r := range records {
+	for _, r := range incidents {
 		r.Review = byID[r.ID]
 	}
 	return nil

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 // This file decides what an incident takes from a new form of its finding, and what it keeps.
@@ -16,7 +16,7 @@ import (
 const fixedAfter = 5 * time.Minute
 
 // grow gives an incident the conditions of its finding in current. It reports whether it has taken its words too.
-func (s *state) grow(r *record, current map[*record]*findings.Finding, o *observation) (isRevised bool) {
+func (s *state) grow(r *incident, current map[*incident]*findings.Finding, o *observation) (isRevised bool) {
 	f := current[r]
 	r.Lasted = cmp.Or(f.Until, o.now())
 	r.Retracted = r.Retracted && r.isFalseAlarm()
@@ -51,7 +51,7 @@ func (s *state) grow(r *record, current map[*record]*findings.Finding, o *observ
 }
 
 // replace sets the finding of an incident.
-func (r *record) replace(f *findings.Finding, o *observation) {
+func (r *incident) replace(f *findings.Finding, o *observation) {
 	earlier := r.Namespaces
 	r.Namespaces = map[string][]string{}
 	for _, name := range servicesOf(f) {
@@ -84,7 +84,7 @@ func (r *record) replace(f *findings.Finding, o *observation) {
 
 // withKnownCause returns a new form of an incident's finding. If only its cause has not been read this time, it gets
 // the one that the incident has.
-func (r *record) withKnownCause(f *findings.Finding) *findings.Finding {
+func (r *incident) withKnownCause(f *findings.Finding) *findings.Finding {
 	old := r.Finding
 	isAlike := f.ID == old.ID && f.Origin == old.Origin && f.Provisional == old.Provisional
 	hasHarm := f.Harm != nil || old.Harm == nil
@@ -96,7 +96,7 @@ func (r *record) withKnownCause(f *findings.Finding) *findings.Finding {
 
 // withKnownAffected returns a new form of an incident's finding, which still says whom it has hit if this round has
 // read less. A finding in another place may have hit others.
-func (r *record) withKnownAffected(f *findings.Finding) *findings.Finding {
+func (r *incident) withKnownAffected(f *findings.Finding) *findings.Finding {
 	old := r.Finding
 	if f.Affected == nil && f.ID != old.ID {
 		return f
@@ -107,12 +107,12 @@ func (r *record) withKnownAffected(f *findings.Finding) *findings.Finding {
 }
 
 // knowsMoreThan reports whether the traces of an incident have been read, and those of a new form have not.
-func (r *record) knowsMoreThan(f *findings.Finding) bool {
+func (r *incident) knowsMoreThan(f *findings.Finding) bool {
 	return f.CauseUnread && !r.Finding.CauseUnread && r.Reduced == ""
 }
 
 // takeHarmOf gives an incident the conditions and the severity of a finding, but not its text.
-func (r *record) takeHarmOf(f *findings.Finding, o *observation) {
+func (r *incident) takeHarmOf(f *findings.Finding, o *observation) {
 	r.addConditions(f.Conditions)
 	r.addEntries(o, r.Namespaces)
 	r.Finding = withSeverity(r.Finding, f.Severity)
@@ -133,7 +133,7 @@ func withSeverity(f *findings.Finding, least findings.Severity) *findings.Findin
 }
 
 // isBetterThan reports whether a new form of its finding would make the card of an incident worse.
-func (r *record) isBetterThan(f *findings.Finding) bool {
+func (r *incident) isBetterThan(f *findings.Finding) bool {
 	old := r.Finding
 	switch {
 	case f.Provisional && !missesCalls(f) && f.Standing.Score == 0: // its spans are gone, and only the stored condition shows it
@@ -157,7 +157,7 @@ func (r *record) isBetterThan(f *findings.Finding) bool {
 }
 
 // normalFor returns the normal call of an incident, unless a finding is about other calls.
-func (r *record) normalFor(f *findings.Finding) *findings.Example {
+func (r *incident) normalFor(f *findings.Finding) *findings.Example {
 	if r.Finding.Normal == nil || r.Finding.ID != f.ID {
 		return f.Normal
 	}
@@ -166,14 +166,14 @@ func (r *record) normalFor(f *findings.Finding) *findings.Example {
 
 // keepsCallers reports whether the affected callers of an incident stay, even if a finding at a time lacks them. They
 // have suffered, although their trouble may have become their baseline, or a part of a later incident.
-func (r *record) keepsCallers(f *findings.Finding, at int64) bool {
+func (r *incident) keepsCallers(f *findings.Finding, at int64) bool {
 	return r.hasPlaceOf(f) && isSettled(r.Finding, r.Seen) && elapsed(r.Finding.Since, at) >= fixedAfter && at >= r.Seen
 }
 
 // startOf returns the start that an incident has at a time, with a new form of its finding.
-func (s *state) startOf(r *record, f *findings.Finding, at int64) int64 {
+func (s *state) startOf(r *incident, f *findings.Finding, at int64) int64 {
 	old := r.Finding
-	isReached := func(earlier *record) bool {
+	isReached := func(earlier *incident) bool {
 		return earlier != r && earlier.isReachedBy(f) && intersect(earlier.Finding.Services(), f.Services())
 	}
 	reachesBack := elapsed(f.Since, old.Since) > precision && slices.ContainsFunc(s.Incidents, isReached)
@@ -185,7 +185,7 @@ func (s *state) startOf(r *record, f *findings.Finding, at int64) int64 {
 
 // startOfNew returns the start for a finding that continues no incident. It is after the incidents that the finding
 // includes.
-func (s *state) startOfNew(f *findings.Finding, current map[*record]*findings.Finding) int64 {
+func (s *state) startOfNew(f *findings.Finding, current map[*incident]*findings.Finding) int64 {
 	since := f.Since
 	for _, r := range s.includedIn(f, current) {
 		since = max(since, r.end())
@@ -195,7 +195,7 @@ func (s *state) startOfNew(f *findings.Finding, current map[*record]*findings.Fi
 
 // includedIn returns the incidents that a finding reaches back into: those of the same calls that have ended, and have
 // no finding of their own in current.
-func (s *state) includedIn(f *findings.Finding, current map[*record]*findings.Finding) (included []*record) {
+func (s *state) includedIn(f *findings.Finding, current map[*incident]*findings.Finding) (included []*incident) {
 	for _, r := range s.Incidents {
 		old := r.Finding
 		isInPlace := r.hasPlaceOf(f) && old.Environment == f.Environment && old.Kind == f.Kind
@@ -207,7 +207,7 @@ func (s *state) includedIn(f *findings.Finding, current map[*record]*findings.Fi
 }
 
 // dropEarlierHarm takes from an incident the harm of those that its finding in current includes, but keeps the known harm.
-func (s *state) dropEarlierHarm(r *record, current map[*record]*findings.Finding, known *findings.Harm) {
+func (s *state) dropEarlierHarm(r *incident, current map[*incident]*findings.Finding, known *findings.Harm) {
 	f := current[r]
 	for _, earlier := range s.includedIn(f, current) {
 		if earlier.isWithin(f.Since, r.Finding.Since) && earlier.PartOf != r.ID { // withSpells adds up its own spells
@@ -217,11 +217,11 @@ func (s *state) dropEarlierHarm(r *record, current map[*record]*findings.Finding
 }
 
 // isWithin reports whether the finding of an incident that has ended lies between two times.
-func (r *record) isWithin(from, to int64) bool {
+func (r *incident) isWithin(from, to int64) bool {
 	return elapsed(r.Finding.Since, from) <= precision && elapsed(to, r.end()) <= precision
 }
 
 // isReachedBy reports whether a finding goes on after the end of an incident, and reaches back into its time.
-func (r *record) isReachedBy(f *findings.Finding) bool {
+func (r *incident) isReachedBy(f *findings.Finding) bool {
 	return !r.isDisplaced() && !r.isAbsorbed() && elapsed(f.Since, r.end()) > precision && (f.Until == 0 || f.Until > r.end())
 }

@@ -14,7 +14,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	testlab "github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/internal/cluster/duty"
@@ -204,7 +204,7 @@ func (s *shop) roundAt(m float64) {
 	}
 }
 
-// ask returns the findings of a range from k, which is nil for none of the record.
+// ask returns the findings of a range from k, which is nil for none of the history.
 func (s *shop) ask(k *Keeper, start, end time.Time) []*findings.Finding {
 	s.t.Helper()
 	a, err := k.Findings(s.t.Context(), s.o.Querier, tenant.Single, findings.Request{Start: start, End: end, Now: time.Now(), Causes: true})
@@ -230,7 +230,7 @@ func (s *shop) history(q Query) []Incident {
 	return h.Incidents
 }
 
-// store replaces the record.
+// store replaces the history.
 func (s *shop) store(with *state) {
 	data, _ := json.Marshal(with)
 	if err := s.worker.object.Save(s.t.Context(), version, data); err != nil {

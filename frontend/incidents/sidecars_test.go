@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/frontend/notify/receivers"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -111,7 +111,7 @@ func TestNamespacesOfSidecar(t *testing.T) {
 		"silent sidecar":       {application: []string{"books"}, user: "books"},
 		"silent application":   {earlier: []string{"books"}, sidecar: []string{"shop"}, user: "shop"},
 	} {
-		r := &record{Namespaces: map[string][]string{"reviews": c.earlier}}
+		r := &incident{Namespaces: map[string][]string{"reviews": c.earlier}}
 		r.replace(new(meshOutage()), &observation{namespaces: map[string][]string{"reviews": c.application, "reviews.shop": c.sidecar}})
 		if got := r.labels()["namespace"]; got != c.label {
 			t.Errorf("%s: the label is %q, want %q", name, got, c.label)
@@ -125,7 +125,7 @@ func TestNamespacesOfSidecar(t *testing.T) {
 func TestAlertWithSeveralSidecars(t *testing.T) {
 	f := meshOutage()
 	f.Sidecars["reviews.canary"] = "reviews"
-	r := &record{}
+	r := &incident{}
 	r.replace(&f, &observation{})
 	r.Labels = r.labels()
 	for name, want := range map[string]bool{"reviews.shop": true, "reviews.canary": true, "reviews.books": false} {
@@ -144,7 +144,7 @@ func TestListedIncidentHasVisibleSidecars(t *testing.T) {
 	f := meshOutage()
 	f.Dependency = "vault"
 	f.Sidecars["vault.secret"] = "vault"
-	r := &record{}
+	r := &incident{}
 	r.replace(&f, &observation{})
 	r.Namespaces = map[string][]string{"reviews": {"shop"}, "vault": {"secret"}}
 	mute := notify.Mute{Until: 7}

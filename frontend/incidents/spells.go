@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 // A fault that returns before its incident is resolved stays that incident. Each earlier spell keeps its finding in a
 // record of its own.
 
 // keepSpell stores the finding of an incident apart, before that of its return replaces it.
-func (s *state) keepSpell(r *record) {
+func (s *state) keepSpell(r *incident) {
 	spell := *r
 	spell.ID, spell.PartOf = s.newID(r.Finding), r.ID
 	spell.Since, spell.Until = r.Finding.Since, r.Finding.Until
@@ -28,18 +28,18 @@ func (s *state) keepSpell(r *record) {
 
 // withSpells returns the finding of an incident as people read it: from its first start, with all its harm, and
 // with its highest severity.
-func (s *state) withSpells(r *record) *findings.Finding { return s.afterSpells(r, r.Finding) }
+func (s *state) withSpells(r *incident) *findings.Finding { return s.afterSpells(r, r.Finding) }
 
 // hasLaterSpellIn reports whether the fault of a spell has returned by the end of a period.
-func (s *state) hasLaterSpellIn(r *record, p findings.Period) bool {
-	isLater := func(o *record) bool {
+func (s *state) hasLaterSpellIn(r *incident, p findings.Period) bool {
+	isLater := func(o *incident) bool {
 		return cmp.Or(o.PartOf, o.ID) == r.PartOf && o.Finding.Since > r.Finding.Since && o.overlaps(p) && o.isShown()
 	}
 	return r.PartOf != "" && s.find(isLater) != nil
 }
 
 // spellsBefore returns the earlier spells of an incident, the latest first. r may itself be a spell.
-func (s *state) spellsBefore(r *record) (spells []*record) {
+func (s *state) spellsBefore(r *incident) (spells []*incident) {
 	for _, o := range slices.Backward(s.Incidents) {
 		if o.PartOf == cmp.Or(r.PartOf, r.ID) && !o.Retracted && (r.PartOf == "" || o.Since < r.Since) {
 			spells = append(spells, o)
@@ -49,7 +49,7 @@ func (s *state) spellsBefore(r *record) (spells []*record) {
 }
 
 // afterSpells adds the earlier spells of r to a form of its finding.
-func (s *state) afterSpells(r *record, f *findings.Finding) *findings.Finding {
+func (s *state) afterSpells(r *incident, f *findings.Finding) *findings.Finding {
 	measuredFrom := r.earliestSince()
 	for _, spell := range s.spellsBefore(r) {
 		if measuredFrom < spell.end() { // the detection has joined them since
@@ -94,7 +94,7 @@ func (s *state) joinSpells() {
 }
 
 // listed returns an incident for an answer.
-func (r *record) listed() Incident {
+func (r *incident) listed() Incident {
 	r.Finding.Describe(time.Now())
 	i := r.Incident
 	i.Owner = r.ownerLabels(blameOf(r.labels()))
@@ -103,7 +103,7 @@ func (r *record) listed() Incident {
 }
 
 // restoreSpell is the reverse of keepSpell.
-func (s *state) restoreSpell(r, spell *record) {
+func (s *state) restoreSpell(r, spell *incident) {
 	r.replace(spell.Finding, &observation{at: time.UnixMilli(spell.Seen)})
 	r.Namespaces = spell.Namespaces
 	r.AffectedIn = spell.AffectedIn
@@ -112,5 +112,5 @@ func (s *state) restoreSpell(r, spell *record) {
 	r.Recompute = spell.Recompute
 	r.FoundSince = spell.FoundSince
 	r.Quiet = spell.Quiet
-	s.Incidents = slices.DeleteFunc(s.Incidents, func(o *record) bool { return o == spell })
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(o *incident) bool { return o == spell })
 }

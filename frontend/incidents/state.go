@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/retention"
 )
@@ -19,8 +19,8 @@ const (
 	dutyName = "findings"
 	version  = 1
 
-	// maxRecordBytes limits one incident, apart from its conditions and whom it affects. Error messages and attribute values can be long.
-	maxRecordBytes = 16 << 10
+	// maxIncidentBytes limits one incident, apart from its conditions and whom it affects. Error messages and attribute values can be long.
+	maxIncidentBytes = 16 << 10
 	// maxValues limits the series of a stored finding.
 	maxValues = 360
 )
@@ -28,7 +28,7 @@ const (
 // state is the JSON content of a tenant's object.
 type state struct {
 	// Incidents are in the order in which they were opened.
-	Incidents []*record `json:"incidents"`
+	Incidents []*incident `json:"incidents"`
 	// Applied covers the deletions of whose data the incidents have nothing.
 	Applied mark `json:"applied,omitzero"`
 	// Dropped is the latest end of an incident that was removed because of the limit on bytes.
@@ -67,7 +67,7 @@ func (s *state) open() (n int) {
 }
 
 // find returns the newest incident that matches, or nil.
-func (s *state) find(matches func(*record) bool) *record {
+func (s *state) find(matches func(*incident) bool) *incident {
 	for _, r := range slices.Backward(s.Incidents) {
 		if matches(r) {
 			return r
@@ -83,7 +83,7 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 	if err != nil || found == 0 {
 		return s, err
 	}
-	if err := json.Unmarshal(data, s); err != nil || slices.ContainsFunc(s.Incidents, func(r *record) bool { return r == nil || r.Finding == nil }) {
+	if err := json.Unmarshal(data, s); err != nil || slices.ContainsFunc(s.Incidents, func(r *incident) bool { return r == nil || r.Finding == nil }) {
 		return &state{}, fmt.Errorf("read the stored incidents: %w", duty.ErrDamaged) // JSON errors may quote the data
 	}
 	for _, r := range s.Incidents {
@@ -106,14 +106,14 @@ func (s *state) expire(now time.Time, retention time.Duration) {
 	for _, r := range s.Incidents {
 		kept[r.ID] = r.isOpen() || r.Until >= now.Add(-retention).UnixMilli() || r.isSent(now)
 	}
-	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return !kept[r.ID] && !kept[r.PartOf] })
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *incident) bool { return !kept[r.ID] && !kept[r.PartOf] })
 	if s.Dropped < now.Add(-retention).UnixMilli() {
 		s.Dropped = 0
 	}
 }
 
 // bytesOfAffected includes the owners, of which a bad zone has one for each service.
-func (r *record) bytesOfAffected() int {
+func (r *incident) bytesOfAffected() int {
 	data, _ := json.Marshal([]any{r.Finding.Affected, r.AffectedIn, r.Owners}) // that of the state reports errors
 	return len(data)
 }
@@ -121,7 +121,7 @@ func (r *record) bytesOfAffected() int {
 // encode returns the state in at most about maxBytes. To fit, it removes resolved incidents, and then
 // the details of open ones. An open incident is never removed, because it would be opened again.
 func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
-	sizeOf := func(r *record) int {
+	sizeOf := func(r *incident) int {
 		data, _ := json.Marshal(r) // the final Marshal reports errors
 		return len(data) + 1
 	}
@@ -134,14 +134,14 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 		r.Minor = r.Finding.Minor
 		r.Masked = true // by Find or by load
 		n := sizeOf(r)
-		if n > maxRecordBytes && n-r.bytesOfConditions()-r.bytesOfAffected() > maxRecordBytes {
+		if n > maxIncidentBytes && n-r.bytesOfConditions()-r.bytesOfAffected() > maxIncidentBytes {
 			r.reduce(TooLarge)
 			n = sizeOf(r)
 		}
 		size += n
 	}
 	if size > maxBytes {
-		removed := map[*record]bool{}
+		removed := map[*incident]bool{}
 		for _, r := range s.removable(now) {
 			if size <= maxBytes {
 				break
@@ -150,7 +150,7 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 			removed[r] = true
 			s.Dropped = max(s.Dropped, r.Until)
 		}
-		s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return removed[r] })
+		s.Incidents = slices.DeleteFunc(s.Incidents, func(r *incident) bool { return removed[r] })
 		s.full = true
 	}
 	for _, r := range s.Incidents {

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -76,7 +76,7 @@ func (a *TeamAnswer) add(more *findings.Answer) {
 const ofAllServices = "e3b0c44298fc1c14"
 
 // affects reports whether a service of a team causes an incident or suffers from it.
-func (r *record) affects(team *servicemap.Team) bool {
+func (r *incident) affects(team *servicemap.Team) bool {
 	f := r.Finding
 	if team == nil || f.Incident == ofAllServices {
 		return true

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/frontend/notify/receivers"
 )
@@ -67,7 +67,7 @@ func (w *worker) noteEvents(ctx context.Context, s *state) {
 	}
 }
 
-func (r *record) noteSeverity() {
+func (r *incident) noteSeverity() {
 	severity := r.Finding.Severity
 	switch {
 	case r.Reached == "":

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/affected"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
@@ -87,9 +87,9 @@ func TestRoundThatReadsLessKeepsTheCustomers(t *testing.T) {
 			if c.hasMoved {
 				next.ID = "errors in db"
 			}
-			r := &record{Since: first.Since, Finding: &first}
-			s := &state{Incidents: []*record{r}}
-			s.grow(r, map[*record]*findings.Finding{r: &next}, &observation{at: time.UnixMilli(next.Since).Add(2 * time.Minute)})
+			r := &incident{Since: first.Since, Finding: &first}
+			s := &state{Incidents: []*incident{r}}
+			s.grow(r, map[*incident]*findings.Finding{r: &next}, &observation{at: time.UnixMilli(next.Since).Add(2 * time.Minute)})
 			if got := r.Finding.Affected.Who(); got != c.want {
 				t.Errorf("%q, want %q", got, c.want)
 			}
@@ -122,7 +122,7 @@ func TestIncidentThatEndsUnreadSaysSoAndIsExaminedAgain(t *testing.T) {
 func TestKeptCauseStaysHiddenFromOtherNamespaces(t *testing.T) {
 	o := &observation{namespaces: map[string][]string{"web": {"front"}}}
 	read := &findings.Finding{Service: "web", Summary: "It fails.", Message: "no account in ledger"}
-	r := &record{Finding: read, Namespaces: map[string][]string{"web": {"front"}, "ledger": {"money"}}}
+	r := &incident{Finding: read, Namespaces: map[string][]string{"web": {"front"}, "ledger": {"money"}}}
 	r.replace(r.withKnownCause(&findings.Finding{Service: "web", Summary: "It fails.", CauseUnread: true}), o)
 	if r.Finding.Message != read.Message {
 		t.Fatalf("the cause is lost: %+v", r.Finding)

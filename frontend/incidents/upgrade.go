@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/mask"
 )
 

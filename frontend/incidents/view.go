@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/conditions"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -167,7 +167,7 @@ func (v *view) concerns(f *findings.Finding) bool {
 }
 
 // judges reports whether a stored condition belongs to the view. Its entry may have moved since it fired.
-func (v *view) judges(c *conditions.Condition) bool {
+func (v *view) judges(c *paging.Condition) bool {
 	return c.Environment == v.name && !slices.Contains(v.departed, c.Service) || slices.Contains(v.own[c.Service], c.Environment)
 }
 

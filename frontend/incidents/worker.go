@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
@@ -45,7 +45,7 @@ const (
 	retryEvery = 15 * time.Minute
 )
 
-func (r *record) isDueForRetry(now time.Time) bool {
+func (r *incident) isDueForRetry(now time.Time) bool {
 	if !r.Finding.CauseUnread || r.isOpen() || r.isAbsorbed() || r.Retries >= maxRetries {
 		return false
 	}
@@ -77,7 +77,7 @@ type worker struct {
 	recomputing bool
 	// settled covers the deletions that the queriers are known to obey.
 	settled mark
-	// namespaces is as in record, for the services of the findings at namespacesAt.
+	// namespaces is as in incident, for the services of the findings at namespacesAt.
 	namespaces   map[string][]string
 	namespacesAt time.Time
 	ages         ages
@@ -236,7 +236,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 	}
 	w.reportLimits(reached)
 	w.expiry = s.nextExpiry(l.Retention)
-	w.recomputing = wanted && slices.ContainsFunc(s.Incidents, func(r *record) bool { return r.Recompute })
+	w.recomputing = wanted && slices.ContainsFunc(s.Incidents, func(r *incident) bool { return r.Recompute })
 	w.publish(s)
 	return findErr
 }
@@ -315,7 +315,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 			o.recomputed, gaps = append(o.recomputed, r), append(gaps, r.period(end))
 		}
 	}
-	if r := s.find(func(r *record) bool { return r.isDueForRetry(now) }); r != nil {
+	if r := s.find(func(r *incident) bool { return r.isDueForRetry(now) }); r != nil {
 		r.Retries++
 		gaps = append(gaps, r.period(end))
 	}
@@ -327,7 +327,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	if s.Examined.Until != 0 {
 		request.LastRound = time.UnixMilli(s.Examined.Until)
 	}
-	if len(gaps) == 1 && s.Examined.Until != 0 { // nothing that the record has is in doubt
+	if len(gaps) == 1 && s.Examined.Until != 0 { // nothing that the history has is in doubt
 		request.Followed = request.LastRound
 		request.Checked = w.checked == s.Examined.Until
 	}

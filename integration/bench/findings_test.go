@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/loadgen"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 )

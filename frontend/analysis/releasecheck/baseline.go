@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/course"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/plural"
@@ -173,7 +172,7 @@ func (c *check) tellOfIncidents(all *calls) {
 		s.IncidentMinutes = len(skipped)
 		if len(skipped) > 0 {
 			calm := s.longestCalm(s.measured)
-			s.Calm = &findings.Interval{Start: calm.from.Time().UnixMilli(), End: calm.to.Time().UnixMilli()}
+			s.Calm = &CalmTime{Start: calm.from.Time().UnixMilli(), End: calm.to.Time().UnixMilli()}
 			c.add(Reason{Verdict: Pass, Of: "data", Text: fmt.Sprintf("The %s leaves out %s of incidents between %s and %s.",
 				[]string{"baseline", "version"}[i], plural.Of(len(skipped), "minute"), clockOf(skipped[0]), clockOf(skipped[len(skipped)-1]+1))})
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
@@ -26,7 +25,7 @@ type Side struct {
 	// IncidentMinutes counts the minutes from Start to End that are left out because of incidents.
 	IncidentMinutes int `json:"incidentMinutes,omitempty"`
 	// Calm is set together with IncidentMinutes. It is the longest time from Start to End that has none of them.
-	Calm *findings.Interval `json:"calm,omitempty"`
+	Calm *CalmTime `json:"calm,omitempty"`
 
 	// whole is measured together with the warm-up.
 	measured, whole period
@@ -235,4 +234,10 @@ func named(t servicemap.Timeline, name string) (version string) {
 		}
 	}
 	return version
+}
+
+// CalmTime is the time from Start up to End, in milliseconds since the Unix epoch.
+type CalmTime struct {
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 

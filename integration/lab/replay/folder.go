@@ -17,7 +17,7 @@ import (
 	"github.com/ulikunitz/xz"
 
 	"github.com/clewtrace/clew/distributor/otlpjson"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 // FolderFormat describes what Read reads.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 // aftermath is how long after the end of a fault an alert may still be about it. Its last minute must pass, its spans

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/incidents"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 func minute(m int) time.Time { return earliest.Add(time.Duration(m) * time.Minute) }

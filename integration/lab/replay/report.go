@@ -3,7 +3,7 @@ package replay
 import (
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 // Report says what Clew made of a recording. Delays are seconds since the start of the fault.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/analysis/findings"
 	"github.com/clewtrace/clew/frontend/incidents"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 )
 
 // Incident is an incident as it was finally stored, with its history. Retracted is set if the record no longer lists it.

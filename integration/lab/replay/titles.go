@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/breakdown"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/derived"
 )
 

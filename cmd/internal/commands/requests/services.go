@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clewtrace/clew/cmd/internal/status"
-	"github.com/clewtrace/clew/frontend/analysis/findings"
-	"github.com/clewtrace/clew/frontend/analysis/findings/words"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/incidents"
+	"github.com/clewtrace/clew/frontend/incidents/findings"
+	"github.com/clewtrace/clew/frontend/incidents/findings/words"
 	"github.com/clewtrace/clew/internal/plural"
 )
 

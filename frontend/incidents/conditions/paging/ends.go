@@ -1,0 +1,41 @@
+package paging
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/frontend/analysis/spans"
+)
+
+// Counts date work by its start. So if a restart cuts streams or long jobs, they seem to have failed ever since the oldest
+// began. Their ends show that it took a moment.
+
+const (
+	// Ends are compared in slots of time. An outage of blipSlots wakes nobody.
+	slot      = uint64(10 * time.Second)
+	blipSlots = 3
+)
+
+// isCut reports whether the harm of a new condition is long work that has ended at once, or pod by pod. Work that is
+// usually quick has hung until then.
+func (j *judge) isCut(ctx context.Context, e *Entry, c *Condition) bool {
+	if c.Signal == Slow || e.usualSeconds(e.index(c.Onset())) < patience || !j.mayCheck() {
+		return false
+	}
+	h := j.newHarmCheck(ctx, e, c, checkedMinutes)
+	if h == nil {
+		return false
+	}
+	var starts, ends []uint64
+	for i := range h.harmed {
+		for _, s := range spans.In(&h.harmed[i]) {
+			starts = append(starts, s.Start/slot)
+			ends = append(ends, s.End/slot)
+		}
+	}
+	slices.Sort(starts)
+	slices.Sort(ends)
+	ends = slices.Compact(ends)
+	return ends[len(ends)-1]-ends[0] <= blipSlots || blipSlots*len(ends) <= len(slices.Compact(starts))
+}

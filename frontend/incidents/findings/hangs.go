@@ -1,0 +1,106 @@
+package findings
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
+	"github.com/clewtrace/clew/frontend/incidents/findings/parts"
+	"github.com/clewtrace/clew/frontend/incidents/findings/words"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// Requests that hang have no spans, so no condition measures them. Their condition has the place, and gets a provisional
+// finding. Once they end, their spans explain it like terms other harm.
+
+// maxNamedPods limits those that a cause names.
+const maxNamedPods = 5
+
+// blameHang moves the finding for a condition from its entry to the place in which its requests hang.
+func (f *finder) blameHang(p *Finding, hang *paging.Hang) {
+	entry := p.Service
+	blamed := hang.Service
+	p.Origin = Own
+	if hang.Callee.Name != "" && hang.Callee.Kind == rollups.Service {
+		blamed = hang.Callee
+	}
+	service := f.judged.Services.Service(blamed.Name, blamed.Namespace)
+	p.Unexplained = false
+	p.Service = service.Name
+	p.ServiceNamespace = service.Qualifier()
+	p.OwnNamespace = blamed.Namespace
+	p.Incident = hashOf(service.String())
+	p.named = append(p.named, hang.Service.Name)
+	if hang.Callee.Kind != rollups.Service {
+		p.Origin = Dependency
+		p.Dependency = hang.Callee.Name
+		p.Incident = incidentOf(hang.Callee, service)
+	}
+	if p.Dependency != "" || p.Service != entry {
+		p.Operation = ""
+	}
+	if p.Service != entry {
+		p.Suffering = []string{entry}
+	}
+	p.ID = hashOf(string(p.Kind), service.String(), p.Operation, p.Dependency)
+	if hang.HasOrphans() {
+		p.Example = &Example{TraceID: hang.Trace.String(), SpanID: hang.Orphan.String()}
+	}
+	if len(hang.Pods) > 0 && len(hang.Pods) <= maxNamedPods {
+		p.Causes = []Cause{causeOfPods(hang)}
+	}
+}
+
+func causeOfPods(hang *paging.Hang) Cause {
+	var terms []string
+	for _, name := range hang.Pods {
+		terms = append(terms, parts.Part{Key: hang.PodKey, Value: name}.Condition())
+	}
+	c := Cause{Attribute: "resource." + hang.PodKey, Value: strings.Join(hang.Pods, ", "), Condition: terms[0], Affected: 1}
+	if len(terms) > 1 {
+		c.Values = hang.Pods
+		c.Condition = "(" + strings.Join(terms, " || ") + ")"
+	}
+	return c
+}
+
+// hangFacts says what shows a hang.
+func hangFacts(hang *paging.Hang) (facts []Fact) {
+	service := words.DependencyLabel(hang.Service)
+	switch {
+	case hang.AreSilent:
+		facts = append(facts, fact("podsSilent", service))
+	case hang.Callee.Name != "":
+		facts = append(facts, fact("calleeSilent", service, words.DependencyLabel(hang.Callee)))
+	}
+	if hang.HasOrphans() {
+		facts = append(facts, fact("stepsArrive"))
+	}
+	return facts
+}
+
+// joinHangs lets the finding for a hang absorb those that only show it from elsewhere: calls are missing behind it, and
+// the clients of a proxy before it give up.
+func (f *finder) joinHangs() {
+	for _, p := range slices.Clone(f.Findings) {
+		if !p.Provisional || len(p.Conditions) == 0 || p.Conditions[0].Hang == nil || !slices.Contains(f.Findings, p) {
+			continue
+		}
+		c := p.Conditions[0]
+		f.Findings = slices.DeleteFunc(f.Findings, func(o *Finding) bool {
+			isAlike := o != p && (o.Until == 0) == (p.Until == 0) && paging.IsNear(rollups.Of(time.UnixMilli(o.Since)), c.Fall.From)
+			isFall := o.Kind == Silent || o.Kind == Traffic && o.Now < o.Before
+			blamed := cmp.Or(o.Dependency, o.Service)
+			isOnTheWay := o.Incident == p.Incident || o.Origin == Wait && blamed == c.Service || o.Origin == "" && slices.Contains(c.Hang.Callers, blamed)
+			isBehind := isFall && slices.Contains(f.judged.Involved, o.Service)
+			if !isAlike || !isOnTheWay && !isBehind {
+				return false
+			}
+			o.named = o.Services()
+			p.absorb(o)
+			return true
+		})
+	}
+}
