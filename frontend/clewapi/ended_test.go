@@ -14,9 +14,9 @@ import (
 // healthOnAllPages returns what each route says of a service that web calls, in some minutes from comparedStart on.
 func (s *site) healthOnAllPages(service string, minutes int) map[string]servicemap.Health {
 	end := comparedStart.Add(time.Duration(minutes) * time.Minute)
-	rows := askSite[servicesAnswer](s, "services", rangeParams(comparedStart, end)...).Services
-	one := askSite[servicesAnswer](s, "services", rangeParams(comparedStart, end, "service", service)...)
-	graph := askSite[graphAnswer](s, "graph", rangeParams(comparedStart, end)...)
+	rows := askSite[servicesAnswer](s, "services", rangeParams(comparedStart, end, "examine", "true")...).Services
+	one := askSite[servicesAnswer](s, "services", rangeParams(comparedStart, end, "examine", "true", "service", service)...)
+	graph := askSite[graphAnswer](s, "graph", rangeParams(comparedStart, end, "examine", "true")...)
 	return map[string]servicemap.Health{
 		"list":      rows[slices.IndexFunc(rows, func(r servicemap.Row) bool { return r.Name == service })].Health,
 		"service":   one.Services[0].Health,
@@ -100,13 +100,16 @@ func TestEndedTroubleHasItsTimes(t *testing.T) {
 			t.Errorf("failed twice as %s: %v, want %v", page, h.Ended, twice)
 		}
 	}
+	if quick := askSite[graphAnswer](s, "graph", rangeParams(at(0), at(minutes))...); !quick.Unconfirmed {
+		t.Error("a map without a history does not say that its trouble is unconfirmed")
+	}
 	bank := askSite[statementsAnswer](s, "statements", rangeParams(at(0), at(minutes), "name", "bank.test")...)
 	expect("dependency", bank.Node.Health, servicemap.Failing, true)
 	expect("its caller", bank.Callers[0].Health, servicemap.Failing, true)
 
 	// The last hour of a long range is still counted by the minute.
 	for _, length := range []time.Duration{3 * time.Hour, 24 * time.Hour} {
-		long := askSite[servicesAnswer](s, "services", rangeParams(at(minutes).Add(-length), at(minutes), "service", "failed")...)
+		long := askSite[servicesAnswer](s, "services", rangeParams(at(minutes).Add(-length), at(minutes), "examine", "true", "service", "failed")...)
 		if h := long.Services[0].Health; len(h.Trouble) != len(h.Ended) {
 			t.Errorf("%v: %+v", length, h)
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -40,6 +39,7 @@ type graphAnswer struct {
 	answer
 	estimate
 	periods
+	confirmation
 	// NamespacesMissing is set if reading some services' namespaces failed or timed out.
 	NamespacesMissing bool `json:"namespacesMissing,omitempty"`
 	// Failed is the TraceQL condition for the failed spans at the ends of failing edges. It is set only if span:outcome is not
@@ -77,7 +77,9 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	out.Within(team)
 	out.Limit(maxGraphEdges)
-	a.confirm(r.Context(), t, in.Now, "", out.Suspects(), &out.answer)
+	if out.Unconfirmed, err = a.confirm(r, t, in.Now, out.Suspects(), &out.answer); err != nil {
+		return nil, err
+	}
 	operations, err := a.readStages(r.Context(), t, in, rollups.Request{Services: out.WithClientStages(in)}, &out.answer)
 	if err != nil {
 		return nil, err
@@ -195,20 +197,6 @@ func (a *api) graphRequests(t tenant.ID) (services, edges rollups.Request) {
 	edges.Subject = rollups.Edges
 	edges.By |= rollups.ByClient | rollups.ByServer | rollups.ByConnection | rollups.ByNamespace
 	return services, edges
-}
-
-// confirm makes the trouble of a map or a list agree with the incidents of its window. service may be empty. Without the
-// incidents, the trouble stays as the figures show it.
-func (a *api) confirm(ctx context.Context, t tenant.ID, w servicemap.Window, service string, suspects []servicemap.Suspect, out *answer) {
-	r := findings.Request{Start: w.From.Time(), End: w.To.Time(), Now: w.Now, Service: service, Rules: a.fe.Traffic(t)}
-	if r.End.After(r.Now) && r.Start.Before(r.Now) {
-		r.End = r.Now
-	}
-	ctx, cancel := findings.WithShareOfTime(ctx, 0.5)
-	defer cancel()
-	if err := a.record.keeper().Confirm(ctx, a.q, t, r, suspects); err != nil {
-		out.addTruncation("trouble that has ended is shown as going on: " + findings.Reason(ctx, err))
-	}
 }
 
 func isProbe(s rollups.Series) bool { return s.Role == derived.RoleProbe }

@@ -147,7 +147,7 @@ var routes = map[string]struct {
 	}},
 	"GET /api/clew/graph": {(*api).graph, apispec.Operation{
 		ID: "getGraph", Summary: "The service graph", Returns: "graphAnswer",
-		Params: inRange(docTeam,
+		Params: inRange(docTeam, examineParam,
 			apispec.Text("service", "Keeps only the nodes around this one. It may be `namespace/name`."),
 			apispec.Limit("depth", "The number of steps from `service`, which it needs.", 1, frontend.MaxDepth)),
 	}},
@@ -192,7 +192,7 @@ var routes = map[string]struct {
 	}},
 	"GET /api/clew/services": {(*api).services, apispec.Operation{
 		ID: "listServices", Summary: "Statistics and time series of all services, or of one and its operations", Returns: "servicesAnswer",
-		Params: inRange(docService, docNamespace, docTeam),
+		Params: inRange(docService, docNamespace, docTeam, examineParam),
 	}},
 	"GET /api/clew/outcomes": {(*api).outcomes, apispec.Operation{
 		ID: "getOutcomes", Summary: "How the spans of a trace have ended, and where its failure arises", Manual: "docs/requests.md#outcomes", Returns: "outcomesAnswer",

@@ -51,6 +51,7 @@ type servicesAnswer struct {
 	answer
 	counted
 	estimate
+	confirmation
 	// Services has up to maxServices, those with the largest change first.
 	Services []servicemap.Row `json:"services"`
 	// Operations is set if the request names one service. It has up to maxOperations, the requests first.
@@ -126,7 +127,9 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 	if one {
 		out.Operations, out.Omitted = o.Operations(profile, maxOperations)
 	}
-	a.confirm(r.Context(), t, units, v.Get("service"), servicemap.SuspectRows(out.Services, out.Operations), &out.answer)
+	if out.Unconfirmed, err = a.confirm(r, t, units, servicemap.SuspectRows(out.Services, out.Operations), &out.answer); err != nil {
+		return nil, err
+	}
 	rows := out.Services
 	if one {
 		out.Spans = profile.Spans()

@@ -69,7 +69,7 @@ func (a *api) statements(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	m := servicemap.New(in)
-	a.confirm(ctx, t, in.Now, "", m.Suspects(), &out.answer)
+	a.confirmWith(ctx, t, in.Now, m.Suspects(), true, &out.answer)
 	all, at := chooseDependency(m, v.Get("name"), kind)
 	if at < 0 {
 		listed := min(len(all), maxDependencies)

@@ -356,7 +356,7 @@ func TestPastRangeShowsAStoredOutageAsGoingOn(t *testing.T) {
 		for end, want := range map[float64][]servicemap.Ended{40: nil, 60: {{Trouble: servicemap.Failing, Since: minute(30).UnixMilli(), Until: minute(45).UnixMilli()}}} {
 			h := &servicemap.Health{Trouble: []string{servicemap.Failing}, Before: &servicemap.Figures{Calls: 100}}
 			suspects := []servicemap.Suspect{{Health: h, Of: []servicemap.Calls{{Service: "web"}}}}
-			err := s.Confirm(t.Context(), s.o.Querier, tenant.Single, findings.Request{Start: minute(20), End: minute(end), Now: time.Now()}, suspects)
+			err := s.Confirm(t.Context(), s.o.Querier, tenant.Single, findings.Request{Start: minute(20), End: minute(end), Now: time.Now()}, suspects, false)
 			if err != nil || len(h.Trouble) != 1 || !slices.Equal(h.Ended, want) {
 				t.Errorf("up to minute %g: %+v, %v", end, h, err)
 			}

@@ -10,7 +10,7 @@ import (
 )
 
 // An ID is the minute in which an incident began and a hash of its place, each in 8 hexadecimal digits. So the
-// record and a detection on demand give the same, and an ID that is not in the history says where to look.
+// history and a detection on demand give the same, and an ID that is not in the history says where to look.
 const idDigits = 16
 
 // newID returns an ID for a finding that no incident has.

@@ -133,7 +133,7 @@ func (k *Keeper) addNamespaces(ctx context.Context, id tenant.ID, names map[stri
 	return nil
 }
 
-// namespacesOf returns record.Namespaces for some services, from their spans between two times. With errIncomplete it
+// namespacesOf returns incident.Namespaces for some services, from their spans between two times. With errIncomplete it
 // returns those that it has found, and a service may have more.
 func (k *Keeper) namespacesOf(ctx context.Context, id tenant.ID, services []string, from, to time.Time) (map[string][]string, error) {
 	namespaces := map[string][]string{}

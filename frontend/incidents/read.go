@@ -2,6 +2,7 @@ package incidents
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -17,14 +18,19 @@ import (
 // Findings answers a request from the history, and detects what that does not cover. source is the querier for the
 // user in the context. k may be nil, and everything is then detected by the rules in the request.
 func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request) (*findings.Answer, error) {
-	out, err := k.findings(ctx, source, id, r, nil)
+	out, err := k.findings(ctx, source, id, r, nil, true)
 	if err != nil {
 		return nil, err
 	}
+	out.Cut()
 	return &out.Answer, nil
 }
 
-func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request, team *servicemap.Team) (*TeamAnswer, error) {
+// ErrGap reports that the history lacks more of a time range than its newest minutes.
+var ErrGap = errors.New("the incident history has a gap")
+
+// findings does not cut its answer. It returns ErrGap instead of running the detection in a gap, unless examine is set.
+func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request, team *servicemap.Team, examine bool) (*TeamAnswer, error) {
 	d := k.detector(source, id)
 	if k == nil {
 		d.rules = r.Rules
@@ -34,6 +40,9 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 	crowded := s.isCrowded()
 	if crowded && r.Service != "" || len(r.AnyOf) > 0 { // its findings may be among those that were left out
 		s, late = &state{}, nil
+	}
+	if !examine && (s.Examined.Until == 0 || len(late) > 0) {
+		return nil, ErrGap
 	}
 	lacksDetails := func(stored *incident) bool {
 		return stored.overlaps(asked) && (stored.Recompute || stored.Reduced == TooLarge)
@@ -107,7 +116,6 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 	if crowded && len(out.Findings) == findings.MaxFindings && !isAdvised {
 		out.Lacks.Add(findings.NewLack(findings.LackMoreFindings, "there may be more incidents than these").Because("ask for one service"))
 	}
-	out.Cut()
 	return out, nil
 }
 

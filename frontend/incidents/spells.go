@@ -9,7 +9,7 @@ import (
 )
 
 // A fault that returns before its incident is resolved stays that incident. Each earlier spell keeps its finding in a
-// record of its own.
+// incident of its own, which has PartOf.
 
 // keepSpell stores the finding of an incident apart, before that of its return replaces it.
 func (s *state) keepSpell(r *incident) {

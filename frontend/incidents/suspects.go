@@ -22,16 +22,16 @@ var troubleKinds = map[string][]findings.Kind{
 var omissions = []findings.LackKind{findings.LackEnvironmentFailed, findings.LackEnvironmentsOmitted, findings.LackIncidentLimit}
 
 // Confirm gives the suspects of a map or a list the state of the incidents that a request finds: their trouble goes on,
-// has ended, or is none. It reads nothing without suspects. k may be nil.
-func (k *Keeper) Confirm(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request, suspects []servicemap.Suspect) error {
+// has ended, or is none. It reads nothing without suspects. Unless examine is set, it may return ErrGap. k may be nil.
+func (k *Keeper) Confirm(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request, suspects []servicemap.Suspect, examine bool) error {
 	if len(suspects) == 0 {
 		return nil
 	}
-	a, err := k.Findings(ctx, source, id, r)
+	a, err := k.findings(ctx, source, id, r, nil, examine)
 	if err != nil {
 		return err
 	}
-	hasAll := !a.Unchecked && len(a.Findings) < findings.MaxFindings && len(failuresOf(a)) == 0 && !slices.ContainsFunc(omissions, a.Lacks.Has)
+	hasAll := !a.Unchecked && !a.crowded && len(failuresOf(&a.Answer)) == 0 && !slices.ContainsFunc(omissions, a.Lacks.Has)
 	held := map[*findings.Finding][]conditions.Minor{}
 	for _, f := range a.Findings {
 		held[f] = f.MinorConditions()

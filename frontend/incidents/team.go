@@ -26,16 +26,20 @@ type TeamAnswer struct {
 
 // FindingsOf is Findings for a team, which may be nil. Those of other teams do not count towards findings.MaxFindings.
 func (k *Keeper) FindingsOf(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request, team *servicemap.Team) (*TeamAnswer, error) {
-	out, err := k.findings(ctx, source, id, r, team)
-	if err != nil || !out.crowded || out.Hidden == 0 || r.Service != "" {
-		return out, err
+	out, err := k.findings(ctx, source, id, r, team, true)
+	if err != nil {
+		return nil, err
+	}
+	out.Cut()
+	if !out.crowded || out.Hidden == 0 || r.Service != "" {
+		return out, nil
 	}
 	out.Lacks = slices.DeleteFunc(out.Lacks, func(l findings.Lack) bool { return l.Kind == findings.LackMoreFindings })
 	r.AnyOf, _ = team.Names()
 	if len(r.AnyOf) == 0 {
 		return out, nil
 	}
-	own, err := k.findings(ctx, source, id, r, team)
+	own, err := k.findings(ctx, source, id, r, team, true)
 	if err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ var onCall = []tool{{
 	name:        "get-service-graph",
 	description: "Says who calls whom, also databases and queues: calls a second, errors and durations in seconds, now and in as much time before, and which of them are in trouble. A service has the numbers of its requests; an edge also has the errors that only the caller sees. errors counts the failed calls. refused ones, such as 401 or 429, and cancelled ones, whose client has left, are no errors, but a rise of them can be an outage. Health checks are apart, in probes. Waits for work and open streams are in no duration. With estimatedFrom, the numbers are estimates from that many sampled spans.",
 	arguments:   []argument{{name: "service", description: "Only its callers and callees; all without it."}, {name: "depth", description: "So many steps away from the service; 1 without it."}, startArgument, endArgument, environmentArgument},
-	request:     own("graph", nil),
+	request:     own("graph", url.Values{"examine": {"true"}}),
 	shorten:     shortening{advice: "give service and a small depth", rank: ranks{"nodes": byHealth, "edges": byHealth}},
 }, statementsTool, {
 	name:        "compare-traces",

@@ -95,7 +95,7 @@ func (f *finder) joinHangs() {
 			blamed := cmp.Or(o.Dependency, o.Service)
 			isOnTheWay := o.Incident == p.Incident || o.Origin == Wait && blamed == c.Service || o.Origin == "" && slices.Contains(c.Hang.Callers, blamed)
 			isBehind := isFall && slices.Contains(f.judged.Involved, o.Service)
-			if !isAlike || !isOnTheWay && !isBehind {
+			if !isAlike || (!isOnTheWay && !isBehind) {
 				return false
 			}
 			o.named = o.Services()

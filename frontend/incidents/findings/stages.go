@@ -1,33 +1,30 @@
-// Package findings detects what has gone wrong in a fleet, where it arises, when it started, and whom it harms. It
-// keeps no state: package incidents records what it finds. A finding is minor unless it explains a paging condition, which
-// package paging has fired.
+// Package findings says which conditions of a fleet belong together, where they arise, and whom they harm. It keeps no
+// state: package incidents follows what it finds. A finding is minor unless it explains a paging condition. Here a
+// condition without that word is a minor one.
 //
 // # Stages
 //
 // This file has the stages from read to join, and thresholds.go has their numbers. [Find] then describes the groups.
 //
-//	stage     takes                   returns       files
-//	judge     rollups                 paging conditions    join.go
-//	read      rollups                 a fleet       timeline.go subjects.go roles.go connections.go screen.go uneven.go
-//	detect    a fleet                 []*condition    conditions.go counts.go silence.go parts.go status.go baselines.go
-//	                                                strays.go streams.go unnamed.go
-//	sift      []*condition, paging conditions  []*condition    moves.go ordinary.go bursts.go
-//	trace     []*condition              []*traced     sampling.go confirm.go traces.go split.go origins.go failures.go outcomes.go
-//	link      []*traced               []*linked     anchors.go timing.go links.go effects.go versions.go pools.go
-//	fold      []*linked               []*group      fold.go callers.go harm.go environment.go endings.go sites.go
-//	                                                moments.go
-//	join      []*group, paging conditions    []*ranked     join.go severity.go
-//	describe  []*ranked               []*Finding    describe.go queries.go measure.go explain.go examples.go quotes.go
-//	                                                statement.go requests.go facts.go sentences.go
+//	stage     takes         returns             files
+//	judge     rollups       []*paging.Condition join.go
+//	read      rollups       a fleet             timeline.go subjects.go roles.go connections.go screen.go uneven.go
+//	detect    a fleet       []*condition        conditions.go counts.go silence.go parts.go status.go baselines.go
+//	                                            strays.go streams.go unnamed.go
+//	sift      both kinds    []*condition        moves.go ordinary.go bursts.go
+//	trace     []*condition  []*traced           sampling.go confirm.go traces.go split.go origins.go failures.go outcomes.go
+//	link      []*traced     []*linked           anchors.go timing.go links.go effects.go versions.go pools.go
+//	fold      []*linked     []*group            fold.go callers.go harm.go environment.go endings.go sites.go moments.go
+//	join      []*group      []*ranked           join.go severity.go
+//	describe  []*ranked     []*Finding          describe.go queries.go measure.go explain.go examples.go quotes.go
+//	                                            statement.go requests.go impact.go facts.go sentences.go minor.go
 //
 // No stage changes what it takes. Each type embeds the one before it, so a stage cannot name what a later one finds
 // out, and a stage that corrects an earlier result returns a copy. The stages share only caches, such as
 // subject.peerFilter, and the notes on what the answer lacks: a step that cannot read adds a lack, and the others go on.
 //
-// The jobs that need no conditions have packages of their own, which do not import this one:
+// Some jobs have packages of their own, which do not import this one:
 //
-//	tally    counts the calls that fail each test
-//	changes  finds the changes in the steps of one subject
 //	parts    compares versions, regions and pods
 //	phases   finds the times at which one fault follows another
 //	places   compares nodes and zones
@@ -75,7 +72,7 @@
 //   - A condition is a period in which a subject differs from its baseline. A count is one about the number of calls.
 //   - A baseline is the normal steps before a condition. It skips unrest, which is the times of other conditions.
 //   - A suspect is a condition that is large but not significant. It is dropped unless traces confirm it.
-//   - A seed is a condition that only a paging condition shows.
+//   - A seed is a condition that is made of a paging one, which no other shows.
 //   - A stray is a call that comes on top of the usual ones and is rightly refused, as a crawler's is.
 //
 // Where it arises:

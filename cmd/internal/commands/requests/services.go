@@ -64,7 +64,7 @@ func (o *lister) listServices(cmd *cobra.Command) error {
 		Shortened bool
 		Lacks     findings.Lacks
 	}
-	err := o.ask(cmd.Context(), "services", url.Values{}, &got)
+	err := o.ask(cmd.Context(), "services", url.Values{"examine": {"true"}}, &got)
 	if err == nil && len(got.Services) == 0 {
 		err = o.checkNames(cmd.Context(), "")
 	}

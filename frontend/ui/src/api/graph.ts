@@ -10,8 +10,8 @@ export type Estimate = Pick<api.GraphResponse, 'estimatedFrom'>;
 export type StageName = api.ServicemapFailedStage['stage'];
 
 /** Fetches the whole service graph, or only the callers and callees of one service. */
-export async function getGraph(range: { from: number; to: number }, service?: string, signal?: AbortSignal, namespaces = ''): Promise<Answer<Graph>> {
-  const got = await getJSON<Graph>('api/clew/graph', { ...rangeParams(range), ...(service ? { service } : {}), ...(namespaces && { namespaces }) }, signal);
+export async function getGraph(range: { from: number; to: number }, service?: string, signal?: AbortSignal, namespaces = '', examine = false): Promise<Answer<Graph>> {
+  const got = await getJSON<Graph>('api/clew/graph', { ...rangeParams(range), ...(service ? { service } : {}), ...(namespaces && { namespaces }), ...(examine && { examine: 'true' }) }, signal);
   got.value.nodes = got.value.nodes.map(asOfNow);
   got.value.edges = got.value.edges.map(asOfNow);
   return got;

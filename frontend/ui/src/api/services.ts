@@ -11,8 +11,8 @@ export type Points = Pick<Overview, 'start' | 'end' | 'step'>;
 export type Overview = api.ServicesResponse;
 
 /** Fetches the metrics of all services, or of one service and its operations. */
-export async function getOverview(range: { from: number; to: number }, service: ServiceID | undefined, signal?: AbortSignal, namespaces = ''): Promise<Answer<Overview>> {
-  const got = await getJSON<Overview>('api/clew/services', { ...rangeParams(range), ...(service && serviceParams(service)), ...(namespaces && { namespaces }) }, signal);
+export async function getOverview(range: { from: number; to: number }, service: ServiceID | undefined, signal?: AbortSignal, namespaces = '', examine = false): Promise<Answer<Overview>> {
+  const got = await getJSON<Overview>('api/clew/services', { ...rangeParams(range), ...(service && serviceParams(service)), ...(namespaces && { namespaces }), ...(examine && { examine: 'true' }) }, signal);
   got.value.services = got.value.services.map(rowAsOfNow);
   got.value.operations &&= got.value.operations.map(rowAsOfNow);
   return got;

@@ -2450,6 +2450,8 @@ export interface components {
              * @description `start` and `end` bound the whole minutes, or for a long range the whole hours, that were counted. The preceding period of equal length runs from `beforeStart` to `start`.
              */
             start: number;
+            /** @description `unconfirmed` is set if trouble is what the figures show, and may have ended or be no incident. The incident history has a gap in the time range then. Ask again with examine=true. */
+            unconfirmed?: boolean;
         };
         /** @description `IncidentsEvent` is something that has happened to an incident between its start and its end. */
         IncidentsEvent: {
@@ -3232,6 +3234,13 @@ export interface components {
             verdict: components["schemas"]["ReleasecheckVerdict"];
             version?: components["schemas"]["ReleasecheckSide"];
         };
+        /** @description `ReleasecheckCalmTime` is the time from `start` up to `end`, in milliseconds since the Unix epoch. */
+        ReleasecheckCalmTime: {
+            /** Format: int64 */
+            end: number;
+            /** Format: int64 */
+            start: number;
+        };
         /** @description `ReleasecheckReason` is the verdict on one figure. */
         ReleasecheckReason: {
             /** @description `query` is a TraceQL search for the spans in question, and `examples` has the IDs of some of their traces. */
@@ -3256,7 +3265,7 @@ export interface components {
              */
             calls: number;
             /** @description `calm` is set together with `incidentMinutes`. It is the longest time from `start` to `end` that has none of them. */
-            calm?: components["schemas"]["FindingsInterval"];
+            calm?: components["schemas"]["ReleasecheckCalmTime"];
             /**
              * Format: int64
              * @description `calls` counts the stored calls from `start` to `end`, which are Unix milliseconds. They leave out the warm-up, unless one side has no other calls.
@@ -3678,7 +3687,7 @@ export interface components {
         ServicemapEdge: {
             /** @description `before` holds the figures of the previous period. It is absent if that period had no such calls, or if the tenant's spans cover only a sliver of it. */
             before?: components["schemas"]["ServicemapFigures"];
-            /** @description `ended` has those kinds of `trouble` that were over before the end of the period: of each the worst spell, and then the last if that is another. */
+            /** @description `ended` has those kinds of `trouble` that were over before the end of the period: of each the worst incident, and then the last if that is another. */
             ended?: components["schemas"]["ServicemapEnded"][];
             /** @description `failedStage` is set if more stages than calls have failed in the current period. */
             failedStage?: components["schemas"]["ServicemapFailedStage"];
@@ -3689,7 +3698,7 @@ export interface components {
             /** @description `probes` counts the health checks that a service receives. They are in no other figure. */
             probes?: components["schemas"]["ServicemapApart"];
             to: string;
-            /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. */
+            /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. They are failing or slower if their figures are, and they are a part of an incident. They are also failing if they have always been. */
             trouble?: ("failing" | "slower" | "gone")[];
             /** @description `waits` counts the waits for work and the open streams, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
             waits?: components["schemas"]["ServicemapApart"];
@@ -3698,14 +3707,14 @@ export interface components {
         ServicemapEnded: {
             /**
              * Format: int64
-             * @description `since` and `until` are in Unix milliseconds. They are exact to the minute in the last hour of the period, and to a sixtieth of the period before that.
+             * @description `since` and `until` are in Unix milliseconds. They are those of the incident, once that has ended.
              */
             since: number;
             /** @enum {string} */
             trouble: "failing" | "slower";
             /**
              * Format: int64
-             * @description `since` and `until` are in Unix milliseconds. They are exact to the minute in the last hour of the period, and to a sixtieth of the period before that.
+             * @description `since` and `until` are in Unix milliseconds. They are those of the incident, once that has ended.
              */
             until: number;
         };
@@ -3784,7 +3793,7 @@ export interface components {
         ServicemapNeighbour: {
             /** @description `before` holds the figures of the previous period. It is absent if that period had no such calls, or if the tenant's spans cover only a sliver of it. */
             before?: components["schemas"]["ServicemapFigures"];
-            /** @description `ended` has those kinds of `trouble` that were over before the end of the period: of each the worst spell, and then the last if that is another. */
+            /** @description `ended` has those kinds of `trouble` that were over before the end of the period: of each the worst incident, and then the last if that is another. */
             ended?: components["schemas"]["ServicemapEnded"][];
             /** @description `failedStage` is set if more stages than calls have failed in the current period. */
             failedStage?: components["schemas"]["ServicemapFailedStage"];
@@ -3796,7 +3805,7 @@ export interface components {
             probes?: components["schemas"]["ServicemapApart"];
             /** @description `serviceNamespace` is set if there are services of this name in several service.namespaces. */
             serviceNamespace?: string;
-            /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. */
+            /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. They are failing or slower if their figures are, and they are a part of an incident. They are also failing if they have always been. */
             trouble?: ("failing" | "slower" | "gone")[];
             /** @description `waits` counts the waits for work and the open streams, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
             waits?: components["schemas"]["ServicemapApart"];
@@ -3807,7 +3816,7 @@ export interface components {
             before?: components["schemas"]["ServicemapFigures"];
             /** @description `clientCalls` is the TraceQL condition for the CLIENT spans of a service that are calls. It is set only if others have a stage. */
             clientCalls?: string;
-            /** @description `ended` has those kinds of `trouble` that were over before the end of the period: of each the worst spell, and then the last if that is another. */
+            /** @description `ended` has those kinds of `trouble` that were over before the end of the period: of each the worst incident, and then the last if that is another. */
             ended?: components["schemas"]["ServicemapEnded"][];
             /** @description `exceptProbes` is the TraceQL condition for those spans of a service that are no probes. It is set only if some are. */
             exceptProbes?: string;
@@ -3830,7 +3839,7 @@ export interface components {
             serviceNamespace?: string;
             /** @description `sidecars` has the other service names whose spans belong to a service. */
             sidecars?: string[];
-            /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. */
+            /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. They are failing or slower if their figures are, and they are a part of an incident. They are also failing if they have always been. */
             trouble?: ("failing" | "slower" | "gone")[];
             /** @description `waits` counts the waits for work and the open streams, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
             waits?: components["schemas"]["ServicemapApart"];
@@ -3843,7 +3852,7 @@ export interface components {
             change?: components["schemas"]["ServicemapChange"];
             /** @description `condition` is the TraceQL condition for the row's calls. It is set if the request names a service. Where only some spans of a proxy or a framework are requests, it takes all for what most are. */
             condition?: string;
-            /** @description `ended` has those kinds of `trouble` that were over before the end of the period: of each the worst spell, and then the last if that is another. */
+            /** @description `ended` has those kinds of `trouble` that were over before the end of the period: of each the worst incident, and then the last if that is another. */
             ended?: components["schemas"]["ServicemapEnded"][];
             /** @description `failedStage` is set if more stages than calls have failed in the current period. */
             failedStage?: components["schemas"]["ServicemapFailedStage"];
@@ -3873,7 +3882,7 @@ export interface components {
             serviceNamespace?: string;
             /** @description `sidecars` has the other service names whose spans belong to a service. */
             sidecars?: string[];
-            /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. */
+            /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. They are failing or slower if their figures are, and they are a part of an incident. They are also failing if they have always been. */
             trouble?: ("failing" | "slower" | "gone")[];
             /** @description `waits` counts the waits for work and the open streams, which are in no duration. They are among the calls of an edge or a dependency, but not among those of a service. */
             waits?: components["schemas"]["ServicemapApart"];
@@ -3929,6 +3938,8 @@ export interface components {
              * @description `start` and `end` bound the time that was counted. Each point covers `step` milliseconds, but the last may be shorter.
              */
             step: number;
+            /** @description `unconfirmed` is set if trouble is what the figures show, and may have ended or be no incident. The incident history has a gap in the time range then. Ask again with examine=true. */
+            unconfirmed?: boolean;
         };
         /** @description `SpanResponse` says under which names the pages count a span. */
         SpanResponse: {
@@ -4847,6 +4858,7 @@ export type ProposePeriod = components['schemas']['ProposePeriod'];
 export type QueriesResponse = components['schemas']['QueriesResponse'];
 export type QueryRequest = components['schemas']['QueryRequest'];
 export type ReleasecheckAnswer = components['schemas']['ReleasecheckAnswer'];
+export type ReleasecheckCalmTime = components['schemas']['ReleasecheckCalmTime'];
 export type ReleasecheckReason = components['schemas']['ReleasecheckReason'];
 export type ReleasecheckSide = components['schemas']['ReleasecheckSide'];
 export type ReleasecheckVerdict = components['schemas']['ReleasecheckVerdict'];
@@ -6022,6 +6034,8 @@ export interface operations {
             query?: {
                 /** @description Selects the services that run in these namespaces, which are separated by commas. It is no access control. */
                 namespaces?: string;
+                /** @description Also detects the incidents in the gaps of the incident history, to tell which trouble has ended. That can take seconds. */
+                examine?: boolean;
                 /** @description Keeps only the nodes around this one. It may be `namespace/name`. */
                 service?: string;
                 /** @description The number of steps from `service`, which it needs. */
@@ -7134,6 +7148,8 @@ export interface operations {
                 serviceNamespace?: string;
                 /** @description Selects the services that run in these namespaces, which are separated by commas. It is no access control. */
                 namespaces?: string;
+                /** @description Also detects the incidents in the gaps of the incident history, to tell which trouble has ended. That can take seconds. */
+                examine?: boolean;
                 /** @description The start of the time range, by default an hour before `end`. */
                 start?: components["schemas"]["Time"];
                 /** @description The end of the time range, by default now. */

@@ -1,6 +1,7 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { getGraph } from '../../api/graph';
 import { useCached } from '../../api/use-cached';
+import { useConfirmed } from '../../api/use-confirmed';
 import { announce } from '../../state/announce';
 import { useShortcuts } from '../../state/keyboard';
 import { useNamespaces } from '../../state/namespaces';
@@ -35,7 +36,7 @@ export default function MapPage() {
   const picked = useNamespaces();
   const namespaces = service || namespace ? '' : picked;
   // The views share one response, so moving between nodes needs no request.
-  const loaded = useCached(`graph ${range.name} in ${namespaces}`, range.version, (signal) => getGraph(range, undefined, signal, namespaces));
+  const loaded = useConfirmed(`graph ${range.name} in ${namespaces}`, range.version, (signal, examine) => getGraph(range, undefined, signal, namespaces, examine));
   const graph = loaded.state === 'loaded' ? loaded.answer.value : null;
   const found = useHealth(range, loaded.state !== 'loading', undefined, namespaces);
 
@@ -111,7 +112,7 @@ function timeWords(g: Graph): string {
 
 /** Fetches one service's graph separately, for when the whole graph was truncated. */
 function OwnGraph({ service, found, range }: { service: string; found: Found; range: ShownRange }) {
-  const loaded = useCached(`graph ${range.name} of ${service}`, range.version, (signal) => getGraph(range, service, signal));
+  const loaded = useConfirmed(`graph ${range.name} of ${service}`, range.version, (signal, examine) => getGraph(range, service, signal, '', examine));
   return <Answered of={loaded} what="the map">{(g) => <Shown graph={g} service={service} found={found} range={range} />}</Answered>;
 }
 

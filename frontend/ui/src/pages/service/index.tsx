@@ -1,7 +1,8 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import { getOverview, type Overview } from '../../api/services';
 import { getTotals, labelText } from '../../api/span-metrics';
-import { useCached, type Cached } from '../../api/use-cached';
+import { type Cached } from '../../api/use-cached';
+import { useConfirmed } from '../../api/use-confirmed';
 import { useDeployments } from '../../api/versions';
 import { countedHref, rangeHref, useRange, type ShownRange } from '../../state/range';
 import { setQuery, useLocation } from '../../state/router';
@@ -44,7 +45,7 @@ export default function ServicePage() {
   const operation = query.get('operation') ?? undefined;
   const subject = serviceSubject(service, operation, query.get('kind') ?? undefined, readRole(query));
   const range = useRange();
-  const overview = useCached(`service ${range.name} ${JSON.stringify(service)}`, range.version, (signal) => getOverview(range, service, signal));
+  const overview = useConfirmed(`service ${range.name} ${JSON.stringify(service)}`, range.version, (signal, examine) => getOverview(range, service, signal, '', examine));
   const found = useHealth(range, overview.state !== 'loading', service.name);
   const loaded = overview.state === 'loaded' ? overview.answer.value : undefined;
   const row = operation === undefined ? loaded?.services[0] : findOperation(loaded?.operations, subject);

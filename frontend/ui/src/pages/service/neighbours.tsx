@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { getGraph } from '../../api/graph';
-import { useCached } from '../../api/use-cached';
+import { useConfirmed } from '../../api/use-confirmed';
 import { rangeHref, type ShownRange } from '../../state/range';
 import { Answered } from '../../components/answered';
 import { Count, ErrorShare, OtherOutcomes, subjectHref } from '../../components/doors';
@@ -19,7 +19,7 @@ import { markedGraph } from '../map/problems';
 
 /** Lists the service's callers and callees. */
 export function Neighbours({ service, known, range }: { service: ServiceID; known: Known; range: ShownRange }) {
-  const graph = useCached(`neighbours ${range.name} ${service.name}`, range.version, (signal) => getGraph(range, service.name, signal));
+  const graph = useConfirmed(`neighbours ${range.name} ${service.name}`, range.version, (signal, examine) => getGraph(range, service.name, signal, '', examine));
   const edgesOf = (g: Graph, end: 'from' | 'to'): GraphEdge[] => {
     const own = g.nodes.filter((n) => n.kind === 'service' && serviceOfNode(n).name === service.name
       && (n.serviceNamespace === undefined || n.serviceNamespace === (service.serviceNamespace ?? n.serviceNamespace)));

@@ -1,6 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import { getOverview, type Overview } from '../../api/services';
 import { useCached } from '../../api/use-cached';
+import { useConfirmed } from '../../api/use-confirmed';
 import { deployedWords, useDeployments, type Deployment } from '../../api/versions';
 import { useNamespaces } from '../../state/namespaces';
 import { rangeHref, refresh, useRange, type ShownRange } from '../../state/range';
@@ -31,7 +32,7 @@ import { fixedRange, rangeWords } from '../../model/time-range';
 export default function ServicesPage() {
   const range = useRange();
   const namespaces = useNamespaces();
-  const overview = useCached(`services ${range.name} ${namespaces}`, range.version, (signal) => getOverview(range, undefined, signal, namespaces));
+  const overview = useConfirmed(`services ${range.name} ${namespaces}`, range.version, (signal, examine) => getOverview(range, undefined, signal, namespaces, examine));
   const marks = useDeployments(range);
   const found = useHealth(range, overview.state !== 'loading', undefined, namespaces);
   const empty = !namespaces && overview.state === 'loaded' && !overview.answer.incomplete && onlyClew(overview.answer.value.services.map((s) => s.name));

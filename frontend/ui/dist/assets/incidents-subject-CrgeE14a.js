@@ -1,1 +1,0 @@
-import{vo as e}from"./index-_J5i4X4k.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};

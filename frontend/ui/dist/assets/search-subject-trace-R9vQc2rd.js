@@ -1,1 +1,0 @@
-import{Ms as e,bi as t,vi as n,ys as r}from"./index-_J5i4X4k.js";function i({of:{outcome:i,status:a}}){if(i===`failed`)return e(`span`,{class:`badge error`},e(r,{name:`error`}),`Failed `,a);let o=n(i);return o?e(`span`,{class:`badge plain`,title:t[o].meaning},t[o].title,` `,a):a?e(`span`,{class:`badge plain`,title:`Status of the request`},a):null}export{i as t};
