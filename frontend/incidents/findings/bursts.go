@@ -26,7 +26,7 @@ func (f *finder) withoutBursts(ctx context.Context, fl *fleet, conditions []*con
 			if err == nil {
 				return is
 			}
-			f.Lacks.Add(NewLack(LackCheckFailed, "surges were not checked for bursts").Because(Reason(ctx, err)))
+			f.noteFailure(ctx, err, LackCheckFailed, "surges were not checked for bursts")
 		}
 		return false
 	})

@@ -181,6 +181,15 @@ func (fl *fleet) sumOf(points []rollups.Point, in func(step int) bool) (t tally.
 	return t
 }
 
+// excessIn returns how much more some calls cost in the time of a condition than in its baseline.
+func (fl *fleet) excessIn(points []rollups.Point, e *condition, cost tally.Cost) float64 {
+	usual, during := fl.sumOf(points, e.inBaseline), fl.sumOf(points, e.includes)
+	return during.Excess(&usual, cost)
+}
+
+// excess returns the time that the calls of a condition have lost, or their added failures.
+func (e *condition) excess() float64 { return e.during.Excess(&e.usual, e.what().cost()) }
+
 // tallyOf adds up the calls of a condition in some of its steps. Of a step that it shares with another fault it gets
 // its part of the time, at the rates of its step next to it.
 func (fl *fleet) tallyOf(e *condition, from, to int) (all tally.Calls) {

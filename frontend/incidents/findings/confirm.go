@@ -42,18 +42,12 @@ func withoutSuspects(conditions []*condition) []*condition {
 	return slices.DeleteFunc(conditions, func(e *condition) bool { return e.suspect })
 }
 
-// withCheckableSuspects drops the suspects for which no traces will be read.
+// withCheckableSuspects drops the suspects for which no traces will be read. It keeps those that have lost most time, one
+// for each service.
 func (f *finder) withCheckableSuspects(conditions []*condition, withTraces bool) []*condition {
 	if !withTraces {
 		return withoutSuspects(conditions)
 	}
-	few := withFewSuspects(conditions)
-	f.Unchecked = f.Unchecked || len(few) < len(conditions)
-	return few
-}
-
-// withFewSuspects keeps the suspects that have lost most time, one for each service, and all other conditions.
-func withFewSuspects(conditions []*condition) []*condition {
 	suspects := slices.DeleteFunc(slices.Clone(conditions), func(e *condition) bool { return !e.suspect })
 	waited := func(e *condition) float64 { return untraced(e).ownHarm().Waited }
 	slices.SortStableFunc(suspects, func(a, b *condition) int { return cmp.Compare(waited(b), waited(a)) })
@@ -63,6 +57,7 @@ func withFewSuspects(conditions []*condition) []*condition {
 			kept = append(kept, e)
 		}
 	}
+	f.Unchecked = f.Unchecked || len(kept) < len(suspects)
 	return slices.DeleteFunc(conditions, func(e *condition) bool { return e.suspect && !slices.Contains(kept, e) })
 }
 

@@ -185,9 +185,7 @@ func (fl *fleet) explainsWait(o, pool *linked) bool {
 
 // addedTime returns the seconds that the calls of a subject have lost in the time of a condition.
 func (fl *fleet) addedTime(s *subject, e *condition) float64 {
-	usual := fl.sumOf(s.points, e.inBaseline)
-	during := fl.sumOf(s.points, e.includes)
-	return during.Excess(&usual, tally.Time)
+	return fl.excessIn(s.points, e, tally.Time)
 }
 
 // answersAsUsual reports whether the database of a pool answers queries during a condition, and is at most a little
@@ -212,10 +210,7 @@ func (fl *fleet) holdsConnections(queries *subject, pool *condition) bool {
 	}
 	steps := fl.line.tallies(nil, queries.points)
 	during := tally.Sum(steps[pool.from:pool.to])
-	var usual tally.Calls
-	for _, step := range pool.baselineSteps {
-		usual.Merge(&steps[step], 1)
-	}
+	usual := tally.SumAt(steps, pool.baselineSteps)
 	added := during.Excess(&usual, tally.Time)
 	expected := during.Seconds - added
 	switch {

@@ -44,6 +44,14 @@ func (l *timeline) countsOf(subjects ...*subject) changes.Counts {
 	return c
 }
 
+// totalAt adds up the values of some steps.
+func totalAt(values []float64, steps []int) (sum float64) {
+	for _, step := range steps {
+		sum += values[step]
+	}
+	return sum
+}
+
 // countsOf returns the calls of any subject.
 func (fl *fleet) countsOf(s *subject) changes.Counts {
 	if s.role == whole && s.apart == "" {
@@ -130,11 +138,8 @@ func withoutHastyRepeats(all []*condition) []*condition {
 func (fl *fleet) mixChanged(sv *service, repeated *subject, shift changes.RateShift) bool {
 	rates := func(s *subject) (before, now float64) {
 		calls := fl.line.countsOf(s).Calls
-		for _, step := range shift.BaselineSteps {
-			before += calls[step]
-		}
 		covered := tally.Total(fl.covered[shift.From:shift.To])
-		return before * covered / float64(len(shift.BaselineSteps)), tally.Total(calls[shift.From:shift.To])
+		return totalAt(calls, shift.BaselineSteps) * covered / float64(len(shift.BaselineSteps)), tally.Total(calls[shift.From:shift.To])
 	}
 	before, now := rates(repeated)
 	rise := now / before

@@ -211,9 +211,7 @@ func (f *finder) isTemporary(ctx context.Context) bool {
 		return false
 	}
 	is, err := others.IsTemporary(ctx)
-	if err != nil {
-		f.Lacks.Add(NewLack(LackCheckFailed, "it was not checked whether an environment is temporary").Because(Reason(ctx, err)))
-	}
+	f.noteFailure(ctx, err, LackCheckFailed, "it was not checked whether an environment is temporary")
 	return is
 }
 
@@ -225,7 +223,7 @@ func (f *finder) othersGoOn(ctx context.Context, fl *fleet, from, to int) bool {
 	}
 	series, err := f.readOthers(ctx, fl.line, 0, nil)
 	if err != nil {
-		f.Lacks.Add(NewLack(LackCheckFailed, "it was not checked whether other environments go on").Because(Reason(ctx, err)))
+		f.noteFailure(ctx, err, LackCheckFailed, "it was not checked whether other environments go on")
 		return false
 	}
 	isOther := func(k *rollups.Key) bool {

@@ -19,11 +19,11 @@ import (
 // The search for causes reads at most comparedMinutes of a condition.
 const comparedMinutes = 30
 
-// period selects the spans that start in (from, to], in nanoseconds since the Unix epoch.
-type period struct{ from, to uint64 }
+// period selects the spans that start in (Start, End], in nanoseconds since the Unix epoch.
+type period = storage.TimeRange
 
 func periodOf(from, to time.Time) period {
-	return period{uint64(max(from.UnixNano(), 0)), uint64(max(to.UnixNano(), 0))}
+	return period{Start: uint64(max(from.UnixNano(), 0)), End: uint64(max(to.UnixNano(), 0))}
 }
 
 // minutesToRead returns how many minutes of some steps are read for a condition. The traffic of other services never
@@ -65,22 +65,27 @@ func (fl *fleet) readableOf(e *condition) (from, to time.Time) {
 
 // addCauses explains a finding, as far as the time for causes lasts.
 func (f *finder) addCauses(ctx context.Context, found *Finding) {
+	f.inTimeForCauses(ctx, func(ctx context.Context) {
+		err := ctx.Err()
+		if err == nil {
+			err = cmp.Or(f.explain(ctx, found), ctx.Err())
+		}
+		found.CauseUnread = found.CauseUnread || err != nil
+		f.noteFailure(ctx, err, LackDetails, "causes or examples are missing")
+	})
+}
+
+// inTimeForCauses runs a step with the deadline Request.CausesBy.
+func (f *finder) inTimeForCauses(ctx context.Context, step func(context.Context)) {
 	if by := f.request.CausesBy; !by.IsZero() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, by)
 		defer cancel()
 	}
 	before := f.Completeness
-	err := ctx.Err()
-	if err == nil {
-		err = f.explain(ctx, found)
-	}
+	step(ctx)
 	if ctx.Err() != nil { // the sources that it has cut short were complete for the detection
 		f.Completeness = before
-	}
-	if err = cmp.Or(err, ctx.Err()); err != nil {
-		found.CauseUnread = true
-		f.Lacks.Add(NewLack(LackDetails, "causes or examples are missing").Because(Reason(ctx, err)))
 	}
 }
 
@@ -106,7 +111,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		if key := d.KeyWith(lead.peerKeys(), lead.address); key != "" {
 			lead.peerFilter = lead.callsByKeys(key)
 		} else if d.Selected+d.Rest == 0 { // the name of the dependency is derived, for example from a URL
-			lead.peerFilter = g.fleet.callsByRules(lead.subject)
+			lead.peerFilter = lead.callsByRules()
 			if d, err = f.causeQuery(g, during).Compare(ctx); err != nil {
 				return err
 			}
@@ -129,7 +134,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 	q := f.causeQuery(g, during)
 	if q.Flags, err = q.ReadFlags(ctx, d); err != nil { // the other causes may still be found
 		q.Flags = nil
-		f.Lacks.Add(NewLack(LackDetails, "feature flags were not compared").Because(Reason(ctx, err)))
+		f.noteFailure(ctx, err, LackDetails, "feature flags were not compared")
 	}
 	if q.Flags != nil {
 		found.LaterFlags = q.Flags.Later
@@ -182,7 +187,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 }
 
 // callsByRules returns the TraceQL condition for the calls to a dependency whose name is in no attribute.
-func (fl *fleet) callsByRules(s *subject) string {
+func (s *subject) callsByRules() string {
 	if s.role == answered {
 		return s.clients()
 	}
@@ -199,7 +204,7 @@ func (f *finder) causeQuery(g *ranked, during period) *differences.Query {
 	q := &differences.Query{
 		Source: f.source, Tenant: f.tenant, OnRead: f.addCompleteness,
 		Calls: lead.senders() + " && " + lead.calls(), Bad: g.fleet.badCalls(lead.condition),
-		Since: g.line.time(g.since()), During: storage.TimeRange{Start: during.from, End: during.to},
+		Since: g.line.time(g.since()), During: during, Calm: g.beforehand(),
 		Usual: lead.usual.Share(lead.test), Weighted: lead.during.Estimated() || lead.usual.Estimated(),
 		Service: lead.service.Name, Customers: f.request.Paging.Customers, IsGradual: lead.as == Creep,
 		Step: time.Duration(g.line.step-1) * time.Minute, InDependency: lead.dependency.Name != "" && !lead.blamesCaller(),
@@ -208,8 +213,6 @@ func (f *finder) causeQuery(g *ranked, during period) *differences.Query {
 	q.HitsOthers = q.InDependency && lead.what() == Errors && slices.ContainsFunc(g.conditions(), func(e *linked) bool {
 		return e.what() == Errors && e.isInPlaceOf(lead) && e.dependency == lead.dependency && e.service != lead.service
 	})
-	calm := g.beforehand()
-	q.Calm = storage.TimeRange{Start: calm.from, End: calm.to}
 	if lead.part != (parts.Part{}) {
 		q.PartAttribute = lead.part.Attribute()
 		q.PartValue = lead.part.Value
@@ -234,7 +237,7 @@ func (f *finder) causeQuery(g *ranked, during period) *differences.Query {
 // setCauses sets the causes of a finding, and says which of its calls their fractions are about.
 func (f *Finding) setCauses(causes []Cause, during period) {
 	g := f.group
-	read := time.Duration(during.to - during.from)
+	read := time.Duration(during.End - during.Start)
 	for _, c := range causes {
 		minutes := cmp.Or(c.Minutes, int(read.Round(time.Minute).Minutes()))
 		c.Minutes = 0

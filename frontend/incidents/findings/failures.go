@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/origin"
@@ -114,24 +113,21 @@ func (j *judge) onlyReports(s *span) bool {
 
 // causesIn applies the rule for origins to a sampled trace. A usual failure counts only if it may pass on a new one.
 func (j *judge) causesIn(all []span) *origin.Trace {
-	if known := j.causes[all[0].trace]; known != nil {
-		return known
-	}
-	list := forOrigins(all)
-	for i := range all {
-		s := &all[i]
-		list[i].IsUnusual = j.isNewFailure(s)
-		if !list[i].IsUnusual && !j.isNewException(s) {
-			continue
+	return memoized(j.causes, all[0].trace, func() *origin.Trace {
+		list := forOrigins(all)
+		for i := range all {
+			s := &all[i]
+			list[i].IsUnusual = j.isNewFailure(s)
+			if !list[i].IsUnusual && !j.isNewException(s) {
+				continue
+			}
+			for at := s; at != nil && list[at.index].Outcome == derived.OutcomeOK; at = at.parent {
+				j.setEnding(&list[at.index], at)
+			}
+			s.markWayOut(list)
 		}
-		for at := s; at != nil && list[at.index].Outcome == derived.OutcomeOK; at = at.parent {
-			j.setEnding(&list[at.index], at)
-		}
-		s.markWayOut(list)
-	}
-	causes := origin.New(list)
-	j.causes[all[0].trace] = causes
-	return causes
+		return origin.New(list)
+	})
 }
 
 // setEnding tells the rule how a span has ended. A span that gave up was timed out if it was slow, whatever its words.
@@ -171,17 +167,14 @@ func (t trouble) showsIn(s *span) bool {
 // IsUsual reports whether some trouble is about as frequent as before, as the misses of a cache are.
 // Needed by TestBlameForFailures.
 func (j *judge) isUsual(t trouble) bool {
-	usual, ok := j.usualTroubles[t]
-	if !ok {
+	return memoized(j.usualTroubles, t, func() bool {
 		share := func(when func(*span) bool) float64 {
 			alike := those(j.ofCalls[t.identity], when)
 			return float64(tally.Count(alike, t.showsIn)) / float64(max(len(alike), 1))
 		}
 		before := share(j.isBefore)
-		usual = before >= tally.RareShare && share(j.isDuring) < min(changes.ErrorFactor*before, before+changes.LargeErrorShare)
-		j.usualTroubles[t] = usual
-	}
-	return usual
+		return before >= tally.RareShare && share(j.isDuring) < min(changes.ErrorFactor*before, before+changes.LargeErrorShare)
+	})
 }
 
 // exception is the last one that a span has recorded.
@@ -301,19 +294,18 @@ func (j *judge) isOverdue(s *span) bool {
 // tookLong reports whether a span took longer than nearly all of its kind did before, and clearly longer than most.
 func (j *judge) tookLong(s *span) bool {
 	key := target{s.identity, s.address, s.place.callee}
-	limit, known := j.usualLimits[key]
-	if !known {
+	limit := memoized(j.usualLimits, key, func() float64 {
 		var times []float64
 		hasCallee := func(o *span) bool { return key.callee.Name == "" || o.place.callee == key.callee }
 		for _, o := range preferring(preferring(j.earlierSuccesses(s), hasCallee), s.hasAddressOf) {
 			times = append(times, float64(o.duration))
 		}
-		slices.Sort(times)
-		if len(times) > 0 {
-			limit = max(times[int(nearlyAll*float64(len(times)))], changes.MinFactor*times[len(times)/2]) + noticeable*1e9
+		if len(times) == 0 {
+			return 0
 		}
-		j.usualLimits[key] = limit
-	}
+		slices.Sort(times)
+		return max(times[int(nearlyAll*float64(len(times)))], changes.MinFactor*times[len(times)/2]) + noticeable*1e9
+	})
 	return limit > 0 && float64(s.duration) > limit
 }
 
@@ -502,5 +494,5 @@ func exceptionsLike(at *span, calls []*span) string {
 		}
 		terms = append(terms, "event."+semconv.ExceptionType+" = "+strconv.Quote(class))
 	}
-	return bracketed(strings.Join(terms, " || "), len(terms) > 1)
+	return traffic.Or(terms...)
 }

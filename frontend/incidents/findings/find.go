@@ -147,12 +147,12 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 	}
 	if err != nil {
 		f.Unchecked = true
-		f.Lacks.Add(NewLack(LackNotExamined, "minor incidents and causes were not looked for").Because(Reason(ctx, err)))
+		f.noteFailure(ctx, err, LackNotExamined, "minor incidents and causes were not looked for")
 	}
 	for _, g := range groups {
 		if f.wants(g) && !f.mayBeUnread(g) {
 			found := g.finding()
-			found.Standing, found.Hourly = Standing{g.standing.rank, g.score, g.above}, g.line.step > 1
+			found.Standing, found.Hourly = g.standing, g.line.step > 1
 			found.WhyMinor = f.whyMinor(g)
 			lacksVerdict := f.lacksVerdicts && g.lead().verdict == nil && !g.lead().isCount()
 			found.CauseUnread = lacksVerdict || !r.Causes
@@ -191,7 +191,7 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 
 // search returns the newest traces of a selection in a period.
 func (f *finder) search(ctx context.Context, p period, s spans.Selection) ([]traceql.TraceMatch, error) {
-	s.Within = storage.TimeRange{Start: p.from, End: p.to}
+	s.Within = p
 	found, err := f.reader().First(ctx, s)
 	if err != nil {
 		return nil, err
@@ -205,6 +205,13 @@ func (f *finder) reader() spans.Reader {
 
 func (f *finder) addCompleteness(c *storage.Completeness) {
 	f.Completeness = storage.MergeCompleteness(&f.Completeness, c)
+}
+
+// noteFailure adds a lack with the reason of an error, unless that is nil. text must be fit for NewLack.
+func (f *finder) noteFailure(ctx context.Context, err error, kind LackKind, text string) {
+	if err != nil {
+		f.Lacks.Add(NewLack(kind, "%s", text).Because(Reason(ctx, err)))
+	}
 }
 
 // Reason returns an error text that is safe to show to any user. Only errors that reject the request are

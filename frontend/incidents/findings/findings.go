@@ -212,7 +212,7 @@ type Lines struct {
 type Standing struct {
 	Rank  int     `json:"rank"`
 	Score float64 `json:"score"`
-	Above int     `json:"above,omitempty"`
+	Above int     `json:"above,omitempty"` // counts the groups that may be its cause
 }
 
 // Ended returns the standing of a finding that has ended without being measured again.
@@ -234,7 +234,11 @@ func (s Standing) Raised() Standing {
 
 // ByHarm orders findings, the most harmful first.
 func ByHarm(a, b *Finding) int {
-	return a.standing().compare(b.standing())
+	s, o := a.standing(), b.standing()
+	if s.Rank == endedRank && o.Rank == endedRank { // of those, the outages come first
+		return cmp.Or(cmpbool.FalseFirst(a.Severity != Critical, b.Severity != Critical), s.compare(o))
+	}
+	return s.compare(o)
 }
 
 // ByUrgency orders findings for a reader. Those that page come first, the critical ones before the others, and muted

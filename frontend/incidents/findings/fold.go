@@ -79,7 +79,7 @@ func (e *linked) isBeside(o *linked) bool {
 
 // includes reports whether a group has a condition of the same kind and service as e.
 func (g *group) includes(e *linked) bool {
-	return slices.ContainsFunc(slices.Concat(g.members, g.symptoms), func(o *linked) bool {
+	return slices.ContainsFunc(g.conditions(), func(o *linked) bool {
 		return o.what() == e.what() && (o.service == e.service || o.everything)
 	})
 }
@@ -97,19 +97,14 @@ func (g *ranked) concerns(service string) bool {
 // dependsOn reports whether the services of a group call a service or a dependency, directly or through others.
 func (g *group) dependsOn(name string) bool {
 	name = g.fleet.ownerOf(name)
-	seen := map[*service]bool{}
-	var reaches func(*service) bool
-	reaches = func(caller *service) bool {
-		if caller == nil || seen[caller] {
-			return false
+	for _, e := range g.conditions() {
+		for n := range g.fleet.calledFrom(nodeOf(e.service)) {
+			if n.Name == name {
+				return true
+			}
 		}
-		seen[caller] = true
-		return slices.ContainsFunc(caller.peers, func(calls *subject) bool {
-			callee := calls.dependency
-			return callee.Name == name || callee.Kind == rollups.Service && reaches(g.fleet.services[g.fleet.serviceOf(callee)])
-		})
 	}
-	return slices.ContainsFunc(g.conditions(), func(e *linked) bool { return reaches(g.fleet.services[e.service]) })
+	return false
 }
 
 // services returns the services of the conditions of a group, some of them several times.

@@ -20,17 +20,12 @@ const maxNamedPods = 5
 
 // blameHang moves the finding for a condition from its entry to the place in which its requests hang.
 func (f *finder) blameHang(p *Finding, hang *paging.Hang) {
-	entry := p.Service
 	blamed := hang.Service
 	p.Origin = Own
 	if hang.Callee.Name != "" && hang.Callee.Kind == rollups.Service {
 		blamed = hang.Callee
 	}
 	service := f.judged.Services.Service(blamed.Name, blamed.Namespace)
-	p.Unexplained = false
-	p.Service = service.Name
-	p.ServiceNamespace = service.Qualifier()
-	p.OwnNamespace = blamed.Namespace
 	p.Incident = hashOf(service.String())
 	p.named = append(p.named, hang.Service.Name)
 	if hang.Callee.Kind != rollups.Service {
@@ -38,13 +33,7 @@ func (f *finder) blameHang(p *Finding, hang *paging.Hang) {
 		p.Dependency = hang.Callee.Name
 		p.Incident = incidentOf(hang.Callee, service)
 	}
-	if p.Dependency != "" || p.Service != entry {
-		p.Operation = ""
-	}
-	if p.Service != entry {
-		p.Suffering = []string{entry}
-	}
-	p.ID = hashOf(string(p.Kind), service.String(), p.Operation, p.Dependency)
+	p.moveTo(service, blamed.Namespace)
 	if hang.HasOrphans() {
 		p.Example = &Example{TraceID: hang.Trace.String(), SpanID: hang.Orphan.String()}
 	}

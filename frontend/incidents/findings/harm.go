@@ -301,16 +301,12 @@ func (g *group) weigh() {
 		kind                         Kind
 		entry, edge, wrapper, nested bool
 	}
-	type one struct {
-		identity
-		Kind
-	}
 	all := g.harmful()
 	g.traced = slices.ContainsFunc(all, func(e *linked) bool { return len(g.sampleOf(e)) > 0 })
-	sums, seen := map[level]*Harm{}, map[one]bool{}
+	sums, seen := map[level]*Harm{}, map[effect]bool{}
 	var levels []*Harm
 	for _, e := range all {
-		id := one{e.identity, e.reported()}
+		id := effect{e.identity, e.reported()}
 		id.part = parts.Part{}
 		if seen[id] {
 			continue

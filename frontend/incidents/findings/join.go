@@ -86,9 +86,7 @@ func (f *finder) useJudgement(ctx context.Context, j *Judgement) {
 
 func (f *finder) noteUnjudged(ctx context.Context, j *Judgement) {
 	f.addCompleteness(&j.Completeness)
-	if j.Unread != nil {
-		f.Lacks.Add(NewLack(LackCheckFailed, "the impact at some entries was not judged, so incidents may be too minor").Because(Reason(ctx, j.Unread)))
-	}
+	f.noteFailure(ctx, j.Unread, LackCheckFailed, "the impact at some entries was not judged, so incidents may be too minor")
 }
 
 // judgeStarts judges the time around the starts of the conditions that the newest paging conditions cannot show. It leaves out
@@ -351,7 +349,7 @@ type ranked struct {
 	*group
 	paging   []*paging.Condition
 	severity Severity
-	standing
+	standing Standing
 }
 
 // isNoticed reports whether somebody would notice a group, or be woken for it.

@@ -61,9 +61,7 @@ func (fl *fleet) mayWaitUntraced(e *linked) bool {
 		return false
 	}
 	calls := fl.services[e.service].untracedCalls
-	usual := fl.sumOf(calls, e.inBaseline)
-	during := fl.sumOf(calls, e.includes)
-	return usual.Calls > 0 && during.Excess(&usual, e.what().cost()) >= minExplained*e.during.Excess(&e.usual, e.what().cost())
+	return fl.sumOf(calls, e.inBaseline).Calls > 0 && fl.excessIn(calls, e.condition, e.what().cost()) >= minExplained*e.excess()
 }
 
 // waitsForRepeats reports whether traces show that a condition is slow only by the added calls of another.
@@ -82,22 +80,21 @@ func newGraph(fl *fleet) *graph { return &graph{fl, map[rollups.Node]map[rollups
 
 // reaches reports whether from is to, or calls it directly or indirectly.
 func (g *graph) reaches(from, to rollups.Node) bool {
-	if from.Kind != rollups.Service {
-		return from == to
-	}
-	if g.below[from] == nil {
-		seen := map[rollups.Node]bool{from: true}
-		for next := []rollups.Node{from}; len(next) > 0; next = next[1:] {
-			for _, c := range g.calls[next[0]] {
-				if !seen[c.to] && c.to.Kind == rollups.Service {
-					next = append(next, c.to)
-				}
+	return from == to || memoized(g.below, from, func() map[rollups.Node]bool { return g.calledFrom(from) })[to]
+}
+
+// calledFrom returns the services and the dependencies that a service calls, directly or not.
+func (fl *fleet) calledFrom(caller rollups.Node) map[rollups.Node]bool {
+	seen := map[rollups.Node]bool{}
+	for next := []rollups.Node{caller}; len(next) > 0; next = next[1:] {
+		for _, c := range fl.calls[next[0]] {
+			if !seen[c.to] {
 				seen[c.to] = true
+				next = append(next, c.to)
 			}
 		}
-		g.below[from] = seen
 	}
-	return g.below[from][to]
+	return seen
 }
 
 // mayFollow reports whether e could be a symptom of from: they overlap in time, and e is on the caller's
@@ -148,7 +145,7 @@ func (g *graph) causeOf(e *linked, all []*linked) (cause *linked) {
 		return nil
 	}
 	waited := g.waited(e.condition)
-	most := minExplained * e.during.Excess(&e.usual, e.what().cost())
+	most := minExplained * e.excess()
 	for _, p := range places {
 		explained := lost[p]
 		// Skip this check for a part: edges are not broken down by part, so the other calls would mask it.
@@ -166,9 +163,7 @@ func (g *graph) causeOf(e *linked, all []*linked) (cause *linked) {
 // waited returns the excess time or errors on each outgoing edge of e's service during the condition.
 func (g *graph) waited(e *condition) (lost []float64) {
 	for _, c := range g.calls[nodeOf(e.service)] {
-		usual := g.sumOf(c.points, e.inBaseline)
-		during := g.sumOf(c.points, e.includes)
-		lost = append(lost, during.Excess(&usual, e.what().cost()))
+		lost = append(lost, g.excessIn(c.points, e, e.what().cost()))
 	}
 	return lost
 }
@@ -192,7 +187,7 @@ func innerCause(e *linked, all []*linked) *linked {
 	}
 	var inner []*linked
 	var entries float64
-	perStep := func(e *linked) float64 { return e.during.Excess(&e.usual, e.what().cost()) / float64(e.to-e.from) }
+	perStep := func(e *linked) float64 { return e.excess() / float64(e.to-e.from) }
 	for _, o := range all {
 		switch {
 		case !o.isOfSame(e) || !o.overlaps(e.condition) || o.cause != nil && !o.cause.isOfSame(e):

@@ -20,9 +20,7 @@ import (
 // here, and only for the services that are slow.
 func (f *finder) measure(ctx context.Context) {
 	fine, err := f.readLatencies(ctx)
-	if err != nil {
-		f.Lacks.Add(NewLack(LackDetails, "percentiles may be off by a factor of 2").Because(Reason(ctx, err)))
-	}
+	f.noteFailure(ctx, err, LackDetails, "percentiles may be off by a factor of 2")
 	for _, found := range f.Findings {
 		found.group.measure(found, fine[found])
 		found.Baseline = found.group.reportedBaseline()
@@ -224,10 +222,8 @@ func (fl *fleet) identitiesIn(s *subject) (all []identity) {
 	if s.role != whole {
 		return []identity{s.identity}
 	}
-	for _, o := range fl.services[s.service].operations {
-		if o.entry && !o.wrapper {
-			all = append(all, o.identity)
-		}
+	for _, o := range fl.services[s.service].entries() {
+		all = append(all, o.identity)
 	}
 	return all
 }

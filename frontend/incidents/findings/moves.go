@@ -23,9 +23,13 @@ func (f *finder) withoutMoved(ctx context.Context, fl *fleet, conditions []*cond
 	if others == nil || len(candidates) == 0 {
 		return conditions
 	}
-	series, err := f.readOthers(ctx, fl.line, rollups.ByOperation|rollups.ByKind|traffic.ByReason, fl.servicesOf(candidates))
+	services := servicesOf(candidates)
+	if slices.ContainsFunc(candidates, func(e *condition) bool { return e.everything }) {
+		services = nil
+	}
+	series, err := f.readOthers(ctx, fl.line, rollups.ByOperation|rollups.ByKind|traffic.ByReason, services)
 	if err != nil {
-		f.Lacks.Add(NewLack(LackCheckFailed, "it was not checked whether calls have moved to another environment").Because(Reason(ctx, err)))
+		f.noteFailure(ctx, err, LackCheckFailed, "it was not checked whether calls have moved to another environment")
 		return conditions
 	}
 	series = slices.DeleteFunc(slices.Clone(series), func(s rollups.Series) bool {
@@ -36,12 +40,9 @@ func (f *finder) withoutMoved(ctx context.Context, fl *fleet, conditions []*cond
 	})
 }
 
-// servicesOf returns the sorted names of the services whose calls some conditions count, or nil for all.
-func (fl *fleet) servicesOf(conditions []*condition) (names []string) {
+// servicesOf returns the sorted names of the services of some conditions.
+func servicesOf(conditions []*condition) (names []string) {
 	for _, e := range conditions {
-		if e.everything {
-			return nil
-		}
 		names = append(names, e.service.Name)
 	}
 	slices.Sort(names)

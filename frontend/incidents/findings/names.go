@@ -150,7 +150,7 @@ func (fl *fleet) callerOf(conditions []*linked) (caller, spans string) {
 }
 
 // requestsTo returns the requests that a service got in the baseline of a condition. It is 0 for other nodes.
-func (fl *fleet) requestsTo(n rollups.Node, e *condition) (requests float64) {
+func (fl *fleet) requestsTo(n rollups.Node, e *condition) float64 {
 	sv := fl.services[fl.serviceOf(n)]
 	if n.Kind != rollups.Service || sv == nil {
 		return 0
@@ -159,10 +159,7 @@ func (fl *fleet) requestsTo(n rollups.Node, e *condition) (requests float64) {
 	if calls == nil {
 		calls = sv.requests.Calls
 	}
-	for _, step := range e.baselineSteps {
-		requests += calls[step]
-	}
-	return requests
+	return totalAt(calls, e.baselineSteps)
 }
 
 // areAll reports whether the operations of some conditions had about the given number of calls in the first one's

@@ -27,27 +27,22 @@ func forHistory(ctx context.Context) (context.Context, context.CancelFunc) {
 // dropped only if they happened on each of these days that has data, and an outage never is. Nor is a condition
 // that fires, or one beside it.
 func (f *finder) withoutUsual(ctx context.Context, fl *fleet, conditions []*condition) []*condition {
-	var services []string
-	for _, e := range conditions {
-		services = append(services, e.service.Name)
-	}
-	if slices.Sort(services); len(services) == 0 {
+	if len(conditions) == 0 {
 		return conditions
 	}
-	services = slices.Compact(services)
 	ctx, cancel := forHistory(ctx)
 	defer cancel()
 	same, different := map[*condition]bool{}, map[*condition]bool{}
-	slack := max(slackMinutes/int(fl.line.step), 1)
+	slack := fl.line.stepsIn(slackMinutes)
 	for _, back := range []rollups.Minute{minutesPerDay, 7 * minutesPerDay} {
 		if fl.line.first < back {
 			break
 		}
-		line := &timeline{first: fl.line.first - back, step: fl.line.step, steps: fl.line.steps + slack, services: services}
+		line := &timeline{first: fl.line.first - back, step: fl.line.step, steps: fl.line.steps + slack, services: servicesOf(conditions)}
 		line.end = line.time(line.steps + 1)
 		then, err := f.readFleet(ctx, line, fl)
 		if err != nil {
-			f.Lacks.Add(NewLack(LackCheckFailed, "incidents were not compared with yesterday and last week").Because(Reason(ctx, err)))
+			f.noteFailure(ctx, err, LackCheckFailed, "incidents were not compared with yesterday and last week")
 			break
 		}
 		for _, e := range conditions {

@@ -55,6 +55,16 @@ func newJudge(sm *sample, e *condition) *judge {
 		usualLimits: map[target]float64{}, shifts: map[place]shift{}, causes: map[trace.ID]*origin.Trace{}}
 }
 
+// memoized returns the value of a key in a map, to which it adds the result of compute if there is none.
+func memoized[K comparable, V any](known map[K]V, key K, compute func() V) V {
+	value, ok := known[key]
+	if !ok {
+		value = compute()
+		known[key] = value
+	}
+	return value
+}
+
 // decide returns the condition with what some of its bad calls show. Needed by TestCallWithTwoSpansCountsOnce.
 func (j *judge) decide(calls []*span) *traced {
 	e := j.traced
@@ -277,25 +287,16 @@ func (j *judge) delayIn(calls []*span) *verdict {
 
 // usualTime returns the mean own time that spans like s had before, without the slowest 5 %.
 func (j *judge) usualTime(s *span) float64 {
-	key := visit{s.identity, s.place}
-	mean, known := j.usualTimes[key]
-	if !known {
-		times := ownTimes(j.ofCalls[s.identity], func(o *span) bool { return o.place == s.place && j.isBefore(o) })
-		mean = tally.Mean(times[:len(times)-len(times)/20])
-		j.usualTimes[key] = mean
-	}
-	return mean
-}
-
-// ownTimes returns the sorted own times of some spans.
-func ownTimes(spans []*span, is func(*span) bool) (times []float64) {
-	for _, s := range spans {
-		if is(s) {
-			times = append(times, float64(s.own))
+	return memoized(j.usualTimes, visit{s.identity, s.place}, func() float64 {
+		var times []float64
+		for _, o := range j.ofCalls[s.identity] {
+			if o.place == s.place && j.isBefore(o) {
+				times = append(times, float64(o.own))
+			}
 		}
-	}
-	slices.Sort(times)
-	return times
+		slices.Sort(times)
+		return tally.Mean(times[:len(times)-len(times)/20])
+	})
 }
 
 // shift is the change of the time that a call spends in a place.
@@ -306,16 +307,19 @@ type shift struct {
 }
 
 func (j *judge) shift(p place) shift {
-	c, ok := j.shifts[p]
-	if ok {
-		return c
-	}
-	if before, during := j.timesIn(p, j.isBefore), j.timesIn(p, j.isDuring); len(before) >= 2 && len(during) >= 2 {
+	return memoized(j.shifts, p, func() shift {
+		before, during := j.timesIn(p, j.isBefore), j.timesIn(p, j.isDuring)
+		if len(before) < 2 || len(during) < 2 {
+			return shift{}
+		}
 		slowed := tally.Count(during, func(t float64) bool { return t > slowedBeyond(before) })
-		c = shift{true, slowed >= 2 && float64(slowed) >= minSlowed*float64(len(during)), tally.Mean(during) - tally.Mean(before)}
-	}
-	j.shifts[p] = c
-	return c
+		return shift{true, slowed >= 2 && float64(slowed) >= minSlowed*float64(len(during)), tally.Mean(during) - tally.Mean(before)}
+	})
+}
+
+// hasSlowed reports whether a place has clearly slowed down, by enough to matter beside a delay.
+func (j *judge) hasSlowed(p place, delay float64) bool {
+	return j.shift(p).clear && j.shift(p).added >= minRelevantShare*delay
 }
 
 // timesIn returns the sorted times that calls spent in a place. A call to a service, or through proxies, has
@@ -352,7 +356,7 @@ func (j *judge) withCulprit(v verdict) verdict {
 	if added <= 0 {
 		added = float64(v.at.own)
 	}
-	slowed := func(p place) bool { return j.shift(p).clear && j.shift(p).added >= minRelevantShare*added }
+	slowed := func(p place) bool { return j.hasSlowed(p, added) }
 	var callees, slowedCallees int
 	othersWait, callerIsSlow := false, slowed(place{Origin: Own, service: v.service})
 	for _, p := range j.waits {

@@ -18,15 +18,11 @@ func (f *finder) withParts(ctx context.Context, fl *fleet, conditions []*conditi
 		return conditions
 	}
 	more, err := f.partConditions(ctx, fl, conditions)
-	if err != nil {
-		f.Lacks.Add(partsFailed(ctx, err))
-	}
+	f.noteFailure(ctx, err, LackCheckFailed, partsUnjudged)
 	return append(conditions, more...)
 }
 
-func partsFailed(ctx context.Context, err error) Lack {
-	return NewLack(LackCheckFailed, "versions, regions and pods were not judged one by one").Because(Reason(ctx, err))
-}
+const partsUnjudged = "versions, regions and pods were not judged one by one"
 
 // partConditions returns the conditions of parts whose whole operation has no matching condition.
 func (f *finder) partConditions(ctx context.Context, fl *fleet, whole []*condition) ([]*condition, error) {
@@ -129,7 +125,7 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 		}
 	}
 	for one, of := range sources {
-		one.setSpans(of)
+		one.points = parts.PointsOf(of)
 	}
 	all.count = len(known)
 	return all, nil
@@ -243,14 +239,10 @@ func corroborated(hints []*condition, least changes.Threshold) (sure []*conditio
 // strongestOfEach keeps the condition with the strongest evidence for each operation, kind and time. Ties go to the
 // first.
 func strongestOfEach(conditions []*condition) []*condition {
-	type key struct {
-		identity
-		what Kind
-	}
 	slices.SortStableFunc(conditions, byEvidence)
-	kept := map[key][]*condition{}
+	kept := map[effect][]*condition{}
 	return slices.DeleteFunc(conditions, func(e *condition) bool {
-		k := key{identity{service: e.service, operation: e.operation, kind: e.kind}, e.what()}
+		k := effect{identity{service: e.service, operation: e.operation, kind: e.kind}, e.what()}
 		if slices.ContainsFunc(kept[k], e.overlaps) {
 			return true
 		}
@@ -273,20 +265,6 @@ func (e *condition) isNew(steps, whole []tally.Calls, known int) bool {
 	}
 	past := tally.Sum(steps[known:end])
 	return e.change().ExceedsPast(&past)
-}
-
-// setSpans gives a new part its series. It allocates once, because points are large, and a version has those of all pods.
-func (s *subject) setSpans(series []*rollups.Series) {
-	points := 0
-	for _, one := range series {
-		points += len(one.Points)
-	}
-	if len(series) > 1 {
-		s.points = make([]rollups.Point, 0, points)
-	}
-	for _, one := range series {
-		s.addSpans(one)
-	}
 }
 
 // change returns the calls of a condition and of its baseline, for the tests of a part.

@@ -34,9 +34,7 @@ func (j *judge) withDrainedPool(v verdict) verdict {
 		beganTogether := max(e.from-j.from, j.from-e.from) <= changes.MaxGapSteps
 		return beganTogether && e.includes(call.step) && e.hasCall(call)
 	}
-	acceptsLate := func(p place) bool {
-		return p.callee == v.service && j.shift(p).clear && j.shift(p).added >= minRelevantShare*float64(v.at.own)
-	}
+	acceptsLate := func(p place) bool { return p.callee == v.service && j.hasSlowed(p, float64(v.at.own)) }
 	if slices.ContainsFunc(j.drains, explains) && !slices.ContainsFunc(j.waits, acceptsLate) {
 		v.place = call.place
 		v.at = call

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/significance"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/incidents/conditions/changes"
 	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
 	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
@@ -71,9 +72,7 @@ func (f *finder) whyMinor(g *ranked) *WhyMinor {
 		return why(paging.OnTop)
 	case g.lacksOnlySpans():
 		return why(paging.LostSpans)
-	case g.isNoticed() && !lead.isCount():
-		return why(paging.Brief)
-	case lead.isFall() && g.isAtEntryPoint(lead):
+	case g.isNoticed() && !lead.isCount(), lead.isFall() && g.isAtEntryPoint(lead):
 		return why(paging.Brief)
 	}
 	return why(noHarm)
@@ -306,10 +305,7 @@ func (g *group) explainsUntil(c *paging.Condition) rollups.Minute {
 
 func (f *finder) wantsProvisional(p *Finding) bool {
 	concerns := func(service string) bool { return slices.Contains(p.Services(), service) || p.Dependency == service }
-	inRange := p.isIn(window{from: f.from, to: f.to})
-	isOfAny := len(f.request.AnyOf) == 0 || slices.ContainsFunc(f.request.AnyOf, concerns)
-	isOfService := f.request.Service == "" || concerns(f.request.Service)
-	return inRange && isOfAny && isOfService
+	return p.isIn(window{from: f.from, to: f.to}) && f.request.asksFor(concerns)
 }
 
 var signalKinds = map[paging.Signal]Kind{
@@ -407,7 +403,7 @@ func (f *finder) readCalls(ctx context.Context, d *draft, from rollups.Minute) {
 	var err error
 	if d.calls, err = f.read(ctx, sm, c.Selection, periodOf(from.Time(), to.Time()), c.During(from, to).Harmed, newerHalf); err != nil {
 		d.CauseUnread = true
-		f.Lacks.Add(NewLack(LackDetails, "causes or examples are missing").Because(Reason(ctx, err)))
+		f.noteFailure(ctx, err, LackDetails, "causes or examples are missing")
 	}
 	if len(d.calls) == 0 {
 		return
@@ -429,9 +425,8 @@ func (f *finder) readCalls(ctx context.Context, d *draft, from rollups.Minute) {
 	if v := failures.winner(len(d.calls)); v != nil && v.share >= minExplained {
 		d.blameOn(v, fl)
 	}
-	if err := f.addException(ctx, d.Finding, false, periodOf(from.Time(), to.Time())); err != nil {
-		f.Lacks.Add(NewLack(LackDetails, "causes or examples are missing").Because(Reason(ctx, err)))
-	}
+	err = f.addException(ctx, d.Finding, false, periodOf(from.Time(), to.Time()))
+	f.noteFailure(ctx, err, LackDetails, "causes or examples are missing")
 }
 
 // addAffectedAtEntry says whom the paging condition of a draft has hit.
@@ -463,12 +458,7 @@ func (f *finder) addAffectedAtEntry(ctx context.Context, d *draft) error {
 
 // blameOn moves a finding from its entry to the place of a verdict.
 func (f *Finding) blameOn(v *verdict, fl *fleet) {
-	entry := f.Service
-	f.Unexplained = false
 	f.Origin = v.Origin
-	f.Service = v.service.Name
-	f.ServiceNamespace = v.service.Qualifier()
-	f.OwnNamespace = fl.namespaces.Of(v.service)
 	f.Message = cmp.Or(v.thrown, v.at).message()
 	f.Example = v.call.example()
 	f.Incident = hashOf(v.service.String())
@@ -482,13 +472,21 @@ func (f *Finding) blameOn(v *verdict, fl *fleet) {
 		f.Dependency = dependency.Name
 		f.Incident = incidentOf(dependency, v.service)
 	}
+	f.moveTo(v.service, fl.namespaces.Of(v.service))
+}
+
+// moveTo gives a provisional finding the service that is blamed, or that calls its Dependency, in place of its entry.
+func (f *Finding) moveTo(service traffic.Service, namespace string) {
+	entry := f.Service
+	f.Unexplained = false
+	f.Service, f.ServiceNamespace, f.OwnNamespace = service.Name, service.Qualifier(), namespace
 	if f.Dependency != "" || f.Service != entry {
 		f.Operation = ""
 	}
 	if f.Service != entry {
 		f.Suffering = []string{entry}
 	}
-	f.ID = hashOf(string(f.Kind), v.service.String(), f.Operation, f.Dependency)
+	f.ID = hashOf(string(f.Kind), service.String(), f.Operation, f.Dependency)
 }
 
 // dependencyOf returns the peer of a call by the name that the rollups give it.

@@ -24,13 +24,6 @@ func spansOf(senders string, conditions ...string) string {
 	return "{ " + senders + " && " + either + " }"
 }
 
-func bracketed(condition string, needed bool) string {
-	if needed {
-		return "(" + condition + ")"
-	}
-	return condition
-}
-
 // calls returns the TraceQL condition that selects the subject's calls among the spans of its service. It
 // ignores s.part.
 func (s *subject) calls() string { return s.narrowed(s.callsOfAnyRole()) }
@@ -74,7 +67,7 @@ func (s *subject) callsByKeys(keys ...string) string {
 	if s.dependency.Kind == rollups.Queue {
 		kind = "(kind = producer || kind = client)"
 	}
-	return kind + " && " + bracketed(strings.Join(names, " || "), len(names) > 1)
+	return kind + " && " + traffic.Or(names...)
 }
 
 // peerKeys returns the attributes that may hold the address of the dependency.

@@ -108,7 +108,7 @@ func (f *finder) addException(ctx context.Context, found *Finding, withRecords b
 	}
 	const stack = "event." + semconv.ExceptionStack
 	stacks := spans.Selection{Query: "{ " + stack + " != nil } | select(" + stack + ")", Sample: spans.ByID([]trace.ID{id}), Page: 1,
-		SpansOfTrace: maxJudgedCalls, Within: storage.TimeRange{Start: during.from - min(during.from, traceMargin), End: during.to + traceMargin}}
+		SpansOfTrace: maxJudgedCalls, Within: storage.TimeRange{Start: during.Start - min(during.Start, traceMargin), End: during.End + traceMargin}}
 	tenants := []tenant.ID{f.tenant}
 	if withRecords {
 		tenants = append(tenants, f.tenant.Logs())
@@ -174,13 +174,10 @@ func (s *span) mayLogFailure() (found []*span) {
 func commonestText(records []traceql.TraceMatch, key string, callOf map[spanKey]*span) (text string, calls []*span) {
 	with := map[string][]*span{}
 	for i := range records {
-		for _, set := range records[i].Spansets {
-			for j := range set.Spans {
-				r := spans.Of(&set.Spans[j])
-				call, value := callOf[spanKey{records[i].ID, r.AsText("span:parentID")}], r.AsText(key)
-				if call != nil && value != "" && !slices.Contains(with[value], call) {
-					with[value] = append(with[value], call)
-				}
+		for _, r := range spans.In(&records[i]) {
+			call, value := callOf[spanKey{records[i].ID, r.AsText("span:parentID")}], r.AsText(key)
+			if call != nil && value != "" && !slices.Contains(with[value], call) {
+				with[value] = append(with[value], call)
 			}
 		}
 	}

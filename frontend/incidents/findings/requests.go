@@ -20,7 +20,6 @@ import (
 	"github.com/clewtrace/clew/internal/mask"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -160,9 +159,8 @@ func (c *counter) collect(ctx context.Context, e *linked, reaches func(*span) bo
 		return errUncountable
 	}
 	p := periodOf(fl.line.time(from), fl.line.time(to))
-	selection := &spans.Selection{Query: fl.badSpans(e.condition), Within: storage.TimeRange{Start: p.from, End: p.to}, Page: countedPage}
-	reader := spans.Reader{Source: c.source, Tenant: c.tenant, OnRead: c.addCompleteness}
-	read, err := reader.Each(ctx, selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
+	selection := &spans.Selection{Query: fl.badSpans(e.condition), Within: p, Page: countedPage}
+	read, err := c.reader().Each(ctx, selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
 		for i := range page.Traces {
 			c.budget -= page.Traces[i].Spans
 		}
@@ -227,18 +225,11 @@ func (f *finder) asDetail(ctx context.Context, step func(context.Context) error)
 	if !f.request.Causes {
 		return
 	}
-	if by := f.request.CausesBy; !by.IsZero() {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, by)
-		defer cancel()
-	}
-	before := f.Completeness
-	err := step(ctx)
-	if ctx.Err() != nil { // the sources that it has cut short were complete for the detection
-		f.Completeness = before
-	} else if err != nil {
-		f.Lacks.Add(NewLack(LackDetails, "the affected customers were not counted").Because(Reason(ctx, err)))
-	}
+	f.inTimeForCauses(ctx, func(ctx context.Context) {
+		if err := step(ctx); ctx.Err() == nil {
+			f.noteFailure(ctx, err, LackDetails, "the affected customers were not counted")
+		}
+	})
 }
 
 // addAffected says whom the finding of a group has hit.
@@ -289,7 +280,7 @@ func (f *finder) addSenders(ctx context.Context, found *Finding, fl *fleet, firs
 			h.services = append(h.services, p.service.Name)
 		}
 		slices.Sort(senders)
-		query := spansOf("("+strings.Join(slices.Compact(senders), " || ")+")", "kind != consumer && "+fl.callsByRules(queues[name][0]))
+		query := spansOf("("+strings.Join(slices.Compact(senders), " || ")+")", "kind != consumer && "+queues[name][0].callsByRules())
 		sampled, err := f.read(ctx, sm, query, periodOf(fl.line.time(recent), fl.line.time(last)), newest, newerHalf)
 		if err != nil {
 			return err
@@ -440,7 +431,7 @@ func (h *hit) requests() (sample []affected.Request, isAll bool) {
 	}
 	surplus := h.fleet.surplusOfCalled(harmed)
 	for i, entry := range entries {
-		sample[i].LacksEndpoint = entry.wasOrphan && surplus[entry.identity] > 0
+		sample[i].LacksEndpoint = entry.isOrphan && surplus[entry.identity] > 0
 	}
 	return sample, isAll
 }
@@ -456,13 +447,13 @@ func (fl *fleet) surplusOfCalled(calls []*span) map[identity]int {
 	beginsOlder := map[identity]bool{}
 	for _, call := range calls {
 		entry := call.entry()
-		if entry.wasOrphan {
+		if entry.isOrphan {
 			surplus[entry.identity]--
 			beginsOlder[entry.identity] = beginsOlder[entry.identity] || entry.end() < arrived
 		}
 	}
 	for _, call := range calls {
-		isWhole := !call.entry().wasOrphan
+		isWhole := !call.entry().isOrphan
 		for s := call; s.awaited; s = s.parent {
 			if isWhole || !beginsOlder[s.identity] {
 				surplus[s.identity]++

@@ -185,7 +185,7 @@ func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
 	if !slices.Contains(s.classes, class) {
 		s.classes = append(s.classes, class)
 	}
-	if series.Facts.Has(derived.Proxy) {
+	if series.Facts.Has(derived.Proxy) && s.withProxies == "" {
 		sv.whole.withProxies = fl.sendersOf(id.service)
 		s.withProxies = sv.whole.withProxies
 	}
@@ -328,26 +328,14 @@ func (s *subject) narrowed(condition string) string {
 }
 
 func (fl *fleet) profile(s traffic.Service) *traffic.Profile {
-	if fl.profiles[s] == nil {
-		fl.profiles[s] = fl.reader.Profile(s)
-	}
-	return fl.profiles[s]
+	return memoized(fl.profiles, s, func() *traffic.Profile { return fl.reader.Profile(s) })
 }
 
 // senders returns the TraceQL condition for the service that has the spans of a subject.
 func (s *subject) senders() string { return cmp.Or(s.withProxies, s.service.Condition()) }
 
 // sendersOf returns the TraceQL condition for the spans of a service and of its sidecars.
-func (fl *fleet) sendersOf(s traffic.Service) string {
-	sv := fl.services[s]
-	if sv == nil {
-		return fl.profile(s).Spans()
-	}
-	if sv.senders == "" {
-		sv.senders = fl.profile(s).Spans()
-	}
-	return sv.senders
-}
+func (fl *fleet) sendersOf(s traffic.Service) string { return fl.profile(s).Spans() }
 
 // calledBy returns the TraceQL condition for the spans whose parents are in a service or in its sidecars.
 func (fl *fleet) calledBy(s traffic.Service) string {
@@ -355,7 +343,7 @@ func (fl *fleet) calledBy(s traffic.Service) string {
 	for _, name := range append([]string{s.Name}, fl.profile(s).Sidecars...) {
 		terms = append(terms, "parent.resource.service.name = "+strconv.Quote(name))
 	}
-	return bracketed(strings.Join(terms, " || "), len(terms) > 1)
+	return traffic.Or(terms...)
 }
 
 // ownerOf returns the name of a sidecar's service, and any other name itself.
@@ -380,10 +368,7 @@ func (g *ranked) sidecars() map[string]string {
 func (fl *fleet) goesOnAtProxy(sv *service, e *condition) bool {
 	usual := fl.sumOf(sv.onlyAtProxy, e.inBaseline)
 	during := fl.sumOf(sv.onlyAtProxy, e.includes)
-	atApplication := -usual.Calls
-	for _, step := range e.baselineSteps {
-		atApplication += sv.requests.Calls[step]
-	}
+	atApplication := totalAt(sv.requests.Calls, e.baselineSteps) - usual.Calls
 	succeeded := (during.Calls - during.Bad[tally.Failed]) * float64(len(e.baselineSteps)) / float64(e.to-e.from)
 	return atApplication >= changes.MinBaselineCalls && succeeded-usual.Calls >= atApplication/2
 }
@@ -411,9 +396,6 @@ func (fl *fleet) withoutRepeats(all []*condition) []*condition {
 				points = append(points, s.points...)
 			}
 		}
-		usual := fl.sumOf(points, e.inBaseline)
-		during := fl.sumOf(points, e.includes)
-		excess := e.during.Excess(&e.usual, e.what().cost())
-		return usual.Calls > 0 && (excess <= 0 || during.Excess(&usual, e.what().cost()) >= excess/2)
+		return fl.sumOf(points, e.inBaseline).Calls > 0 && (e.excess() <= 0 || fl.excessIn(points, e, e.what().cost()) >= e.excess()/2)
 	})
 }

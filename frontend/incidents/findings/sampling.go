@@ -41,7 +41,7 @@ func (f *finder) withVerdicts(ctx context.Context, fl *fleet, sifted []*conditio
 	if err != nil {
 		f.Unchecked = true
 		f.lacksVerdicts = true
-		f.Lacks.Add(NewLack(LackCheckFailed, "no traces show where the incidents arise").Because(Reason(ctx, err)))
+		f.noteFailure(ctx, err, LackCheckFailed, "no traces show where the incidents arise")
 	}
 	return s.fleet, all
 }
@@ -225,7 +225,7 @@ func (s *sampler) readBadCalls(ctx context.Context, e *condition) ([]*span, erro
 	if err != nil || len(calls) > 0 || e.dependency.Name == "" || e.role != plain || e.peerFilter != "" {
 		return calls, err
 	}
-	e.peerFilter = s.fleet.callsByRules(e.subject) // the name of the dependency is derived, for example from a URL
+	e.peerFilter = e.callsByRules() // the name of the dependency is derived, for example from a URL
 	return s.finder.read(ctx, s.sample, s.fleet.badSpans(e), periodOf(from, to), stored, wholePeriod)
 }
 

@@ -152,7 +152,7 @@ func (f *finder) readScreened(ctx context.Context, line *timeline, withAttribute
 	if refused := new(traceql.RequestError); len(f.judged.Involved) == 0 || !errors.As(err, &refused) {
 		return fl, err
 	}
-	f.Lacks.Add(NewLack(LackNotExamined, "only the services behind major and critical incidents were examined").Because(Reason(ctx, err)))
+	f.noteFailure(ctx, err, LackNotExamined, "only the services behind major and critical incidents were examined")
 	line.services = f.judged.Involved
 	return f.readFleet(ctx, line, nil)
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/incidents/conditions/changes"
-	"github.com/clewtrace/clew/internal/cmpbool"
 )
 
 // Severity says how urgently somebody should look at an incident. Only a condition raises it above Minor.
@@ -103,29 +102,17 @@ func (g *ranked) rank() int {
 	return ongoingRank
 }
 
-// standing is the position of a group in an answer.
-type standing struct {
-	rank  int
-	score float64
-	// above counts the groups that may be its cause.
-	above int
-	// wasOutage is set for a Critical finding that has ended.
-	wasOutage bool
-}
-
 // standing allows for a finding that has ended without being measured again.
-func (f *Finding) standing() standing {
-	s := standing{rank: f.Standing.Rank, score: f.Standing.Score, above: f.Standing.Above}
-	if s.rank == endedRank && f.Severity == Minor {
-		s.rank = endedMinorRank
+func (f *Finding) standing() Standing {
+	s := f.Standing
+	if s.Rank == endedRank && f.Severity == Minor {
+		s.Rank = endedMinorRank
 	}
-	s.wasOutage = s.rank == endedRank && f.Severity == Critical
 	return s
 }
 
-func (s standing) compare(o standing) int {
-	return cmp.Or(slices.Index(rankOrder, s.rank)-slices.Index(rankOrder, o.rank), cmpbool.FalseFirst(!s.wasOutage, !o.wasOutage),
-		cmp.Compare(o.score, s.score), cmp.Compare(s.above, o.above))
+func (s Standing) compare(o Standing) int {
+	return cmp.Or(slices.Index(rankOrder, s.Rank)-slices.Index(rankOrder, o.Rank), cmp.Compare(o.Score, s.Score), cmp.Compare(s.Above, o.Above))
 }
 
 // setStandings ranks groups by their harm. If no traces have shown where a group arises, its possible causes
@@ -137,11 +124,11 @@ func (g *graph) setStandings(groups []*ranked) {
 			worstMinor = max(worstMinor, o.harm.score())
 		}
 	}
-	own := func(o *ranked) standing {
-		s := standing{rank: o.rank(), score: o.harm.score()}
+	own := func(o *ranked) Standing {
+		s := Standing{Rank: o.rank(), Score: o.harm.score()}
 		// A few noticeable delays matter less than very many small ones.
-		if s.rank == noticedRank && o.lead().what() == Slow && o.harm.Lost == 0 && s.score < min(worstMinor/10, 1) {
-			s.rank = minorRank
+		if s.Rank == noticedRank && o.lead().what() == Slow && o.harm.Lost == 0 && s.Score < min(worstMinor/10, 1) {
+			s.Rank = minorRank
 		}
 		return s
 	}
@@ -153,9 +140,9 @@ func (g *graph) setStandings(groups []*ranked) {
 			if o == below || o.lead().verdict != nil || o.lead().isCount() || below.lead().isCount() || below.lead().stray || !g.mayFollow(o.lead(), below.lead()) {
 				continue
 			}
-			o.above++
+			o.standing.Above++
 			if own(o).compare(below.standing) < 0 && (below.isNoticed() || o.severity != Critical) {
-				below.standing.rank, below.score = own(o).rank, own(o).score
+				below.standing.Rank, below.standing.Score = own(o).Rank, own(o).Score
 			}
 		}
 	}

@@ -191,12 +191,7 @@ func (g *group) hasCaughtUp(name string) bool {
 	}
 	taken := g.line.countsOf(consumer).Calls
 	sent := g.line.countsOf(g.fleet.producers[queue]...).Calls
-	var usuallyTaken, usuallySent float64
-	for _, step := range lead.baselineSteps {
-		usuallyTaken += taken[step]
-		usuallySent += sent[step]
-	}
-	share := usuallyTaken / max(usuallySent, 1) // other services may take the rest
+	share := totalAt(taken, lead.baselineSteps) / max(totalAt(sent, lead.baselineSteps), 1) // other services may take the rest
 	left := func(to int) float64 { return share*tally.Total(sent[lead.from:to]) - tally.Total(taken[lead.from:to]) }
 	backlog := left(lead.to)
 	for to := lead.to + 1; to <= min(lead.to+catchUpSteps, g.line.steps); to++ {
@@ -213,9 +208,6 @@ func (fl *fleet) trafficLeft(s rollups.Node, e *condition) float64 {
 	if sv == nil {
 		return 0
 	}
-	var before float64
-	for _, step := range e.baselineSteps {
-		before += sv.requests.Calls[step]
-	}
+	before := totalAt(sv.requests.Calls, e.baselineSteps)
 	return tally.Mean(sv.requests.Calls[e.from:e.to]) * float64(len(e.baselineSteps)) / max(before, 1)
 }

@@ -59,7 +59,7 @@ func (f *finder) withSites(ctx context.Context, fl *fleet, groups []*group) []*g
 		}
 		counts, err := f.readSites(ctx, fl, suspects, groups)
 		if err != nil {
-			f.Lacks.Add(NewLack(LackCheckFailed, "nodes and zones were not compared").Because(Reason(ctx, err)))
+			f.noteFailure(ctx, err, LackCheckFailed, "nodes and zones were not compared")
 			break
 		}
 		groups = counts.fold(groups)
@@ -113,32 +113,21 @@ func (fl *fleet) servicesAround(groups []*group) []string {
 			names[n.Name] = true
 		}
 		for _, e := range g.conditions() {
-			for _, callee := range fl.calleesOf(e.service) {
-				names[callee.Name] = true
+			for _, c := range fl.calls[nodeOf(e.service)] {
+				if c.to.Kind == rollups.Service {
+					names[c.to.Name] = true
+				}
 			}
 		}
 	}
 	return slices.Sorted(maps.Keys(names))
 }
 
-// calleesOf returns the services that a service calls directly.
-func (fl *fleet) calleesOf(caller traffic.Service) (callees []traffic.Service) {
-	for _, c := range fl.calls[nodeOf(caller)] {
-		if c.to.Kind == rollups.Service {
-			callees = append(callees, fl.serviceOf(c.to))
-		}
-	}
-	return callees
-}
-
 // allCalleesOf returns the names of the services that a service calls, directly or not.
 func (fl *fleet) allCalleesOf(caller traffic.Service) (names []string) {
-	seen := map[traffic.Service]bool{}
-	for next := fl.calleesOf(caller); len(next) > 0; next = next[1:] {
-		if callee := next[0]; !seen[callee] {
-			seen[callee] = true
-			names = append(names, callee.String())
-			next = append(next, fl.calleesOf(callee)...)
+	for n := range fl.calledFrom(nodeOf(caller)) {
+		if n.Kind == rollups.Service {
+			names = append(names, fl.serviceOf(n).String())
 		}
 	}
 	return names
@@ -239,9 +228,7 @@ func (c *siteCounts) add(series []rollups.Series) {
 		if operation == nil || !operation.isOfRequests() {
 			continue
 		}
-		if _, known := tests[operation]; !known {
-			tests[operation] = c.slowTest(operation)
-		}
+		slow := memoized(tests, operation, func() tally.Test { return c.slowTest(operation) })
 		p := completed[sent[i]]
 		if pods[i] != "" {
 			c.ofPod[pods[i]] = p
@@ -255,7 +242,7 @@ func (c *siteCounts) add(series []rollups.Series) {
 			at := siteStep{p, fl.line.stepOf(point.Minute)}
 			calls := places.Calls{All: t.StoredCalls}
 			calls.Bad[places.Failing] = t.StoredBad(tally.Failed)
-			calls.Bad[places.Slow] = t.StoredBad(tests[operation])
+			calls.Bad[places.Slow] = t.StoredBad(slow)
 			calls.Add(sv.steps[at])
 			sv.steps[at] = calls
 		}
@@ -287,13 +274,11 @@ func (s *subject) isOfRequests() bool { return (s.entry || s.hasRequests) && s.a
 
 // service returns the counts of an operation's service.
 func (c *siteCounts) service(operation *subject) *siteService {
-	name := operation.service
-	if c.services[name] == nil {
+	return memoized(c.services, operation.service, func() *siteService {
 		calm := c.fleet.sumOf(operation.points, c.isCalm)
 		stored := max(calm.StoredCalls, 1) / max(calm.Calls, 1)
-		c.services[name] = &siteService{map[siteStep]places.Calls{}, stored, c.fleet.allCalleesOf(name)}
-	}
-	return c.services[name]
+		return &siteService{map[siteStep]places.Calls{}, stored, c.fleet.allCalleesOf(operation.service)}
+	})
 }
 
 // slowTest returns the test that few calls of an operation met before. Each operation has its own, so that a node with

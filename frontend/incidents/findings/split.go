@@ -85,9 +85,8 @@ func (s *sampler) splitAll(ctx context.Context, conditions []*condition) ([]*con
 		if err != nil {
 			return conditions, err
 		}
-		if err := s.findHandovers(ctx, e, clues); err != nil {
-			s.finder.Lacks.Add(NewLack(LackDetails, "the causes before and after a pause were not compared").Because(Reason(ctx, err)))
-		}
+		err = s.findHandovers(ctx, e, clues)
+		s.finder.noteFailure(ctx, err, LackDetails, "the causes before and after a pause were not compared")
 		long = append(long, e)
 		cluesOf[e] = clues
 	}

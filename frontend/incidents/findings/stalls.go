@@ -116,8 +116,7 @@ func (fl *fleet) delayOfOthers(e *condition) (added float64, isKnown bool) {
 func (sm *sample) isSlowItself(e *condition) bool {
 	j := newJudge(sm, e)
 	isSlowed := func(p place) bool {
-		isItself := p.Origin == Own || p.callee == e.service
-		return isItself && j.shift(p).clear && j.shift(p).added >= minRelevantShare*e.addedPerCall()
+		return (p.Origin == Own || p.callee == e.service) && j.hasSlowed(p, e.addedPerCall())
 	}
 	return isSlowed(place{Origin: Own, service: e.service}) || slices.ContainsFunc(sm.waits, isSlowed)
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/statements"
 	"github.com/clewtrace/clew/frontend/incidents/conditions/changes"
 	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
-	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -44,7 +43,7 @@ func (s *statementSample) median(text string) float64 {
 func (f *finder) findStatement(ctx context.Context, found *Finding, during period) error {
 	g := found.group
 	lead := g.lead()
-	if lead.dependency.Kind != rollups.Database && lead.dependency.Kind != rollups.Cache || lead.connects() {
+	if !isStore(lead.dependency) || lead.connects() {
 		return nil
 	}
 	added, err := f.addedStatements(ctx, g, during)
@@ -128,8 +127,8 @@ func (f *finder) areAlike(ctx context.Context, g *ranked, during period, added m
 // time of the group.
 func (f *finder) sampleStatements(ctx context.Context, g *ranked, selection string, p period, stored float64) (*statementSample, error) {
 	lead := g.lead()
-	query := spansOf(lead.senders(), lead.narrowed(cmp.Or(lead.peerFilter, g.fleet.callsByRules(lead.subject)))+" && "+selection) + " | select(" + statements.Fields + ")"
-	expected := stored * time.Duration(p.to-p.from).Minutes() / g.minutes()
+	query := spansOf(lead.senders(), lead.narrowed(cmp.Or(lead.peerFilter, lead.callsByRules()))+" && "+selection) + " | select(" + statements.Fields + ")"
+	expected := stored * time.Duration(p.End-p.Start).Minutes() / g.minutes()
 	listed, err := f.searchSample(ctx, p, spans.Selection{Query: query, Page: statementTraces, SpansOfTrace: statementsOfTrace}, expected, newerHalf)
 	calls, durations := map[string]float64{}, map[string][]float64{}
 	for i := range listed.Traces {

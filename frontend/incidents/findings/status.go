@@ -45,19 +45,10 @@ func (r reply) isNotable() bool {
 // codedFrom returns the first step in which to examine the series with notable codes. It is among the last most steps.
 func (fl *fleet) codedFrom(most int) int { return max(fl.line.steps-most, fl.codesFrom) }
 
-// withStatuses adds the conditions of status codes, and drops the falls of calls that match no route.
+// withStatuses adds the conditions in which an operation answers with a status code more often than before, in calls that
+// do not count as failed. It drops the falls of calls that match no route.
 func (f *finder) withStatuses(ctx context.Context, fl *fleet, conditions []*condition) []*condition {
-	codes, catchAlls, err := f.statusConditions(ctx, fl)
-	if err != nil {
-		f.Lacks.Add(NewLack(LackCheckFailed, "status codes were not checked").Because(Reason(ctx, err)))
-	}
-	conditions = slices.DeleteFunc(conditions, func(e *condition) bool { return catchAlls[e.subject] && e.isFall() })
-	return append(conditions, codes...)
-}
-
-// statusConditions returns the conditions in which an operation answers with a status code more often than before,
-// in calls that do not count as failed.
-func (f *finder) statusConditions(ctx context.Context, fl *fleet) (found []*condition, catchAlls map[*subject]bool, err error) {
+	var found []*condition
 	subjects, catchAlls := fl.statusSubjects(fl.coded, fl.codedFrom(fl.stepsToExamine()))
 	var d changes.Detector
 	var steps []tally.Calls
@@ -71,7 +62,9 @@ func (f *finder) statusConditions(ctx context.Context, fl *fleet) (found []*cond
 		}
 	}
 	f.markStrays(ctx, fl, found)
-	return found, catchAlls, ctx.Err()
+	f.noteFailure(ctx, ctx.Err(), LackCheckFailed, "status codes were not checked")
+	conditions = slices.DeleteFunc(conditions, func(e *condition) bool { return catchAlls[e.subject] && e.isFall() })
+	return append(conditions, found...)
 }
 
 func asStatus(conditions []*condition) []*condition {
@@ -183,10 +176,8 @@ func (fl *fleet) allEntries(name traffic.Service) *subject {
 	all.entry = true
 	all.only = fl.profile(name).Condition(derived.RoleRequest)
 	var points [][]rollups.Point
-	for _, s := range fl.services[name].operations {
-		if s.entry && !s.wrapper {
-			points = append(points, s.points)
-		}
+	for _, s := range fl.services[name].entries() {
+		points = append(points, s.points)
 	}
 	all.points = slices.Concat(points...)
 	return &all

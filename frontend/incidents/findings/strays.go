@@ -31,9 +31,7 @@ func (f *finder) markStrays(ctx context.Context, fl *fleet, conditions []*condit
 				return 1
 			}
 			share, err := f.knownShare(ctx, fl, e)
-			if err != nil {
-				f.Lacks.Add(NewLack(LackCheckFailed, "the paths of refused calls were not checked").Because(Reason(ctx, err)))
-			}
+			f.noteFailure(ctx, err, LackCheckFailed, "the paths of refused calls were not checked")
 			return share
 		})
 	}
@@ -163,12 +161,9 @@ func (f *finder) knownShare(ctx context.Context, fl *fleet, e *condition) (float
 func (f *finder) readRoutes(ctx context.Context, query string, p period) (routes []string, err error) {
 	found, err := f.search(ctx, p, spans.Selection{Query: query + " | select(" + semconv.Fields(semconv.Target) + ")", Page: sampledPaths, SpansOfTrace: 1})
 	for i := range found {
-		for _, set := range found[i].Spansets {
-			for j := range set.Spans {
-				s := spans.Of(&set.Spans[j])
-				if at := slices.IndexFunc(semconv.Target, func(key string) bool { return s.AsText(key) != "" }); at >= 0 {
-					routes = append(routes, guessRoute(s.AsText(semconv.Target[at])))
-				}
+		for _, s := range spans.In(&found[i]) {
+			if at := slices.IndexFunc(semconv.Target, func(key string) bool { return s.AsText(key) != "" }); at >= 0 {
+				routes = append(routes, guessRoute(s.AsText(semconv.Target[at])))
 			}
 		}
 	}

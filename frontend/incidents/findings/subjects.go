@@ -143,8 +143,6 @@ type service struct {
 	called       []float64 // the calls from other services, by step
 	byUsers      bool      // it has server spans without a parent
 	cancelsCalls bool      // some of its client spans are cancelled
-	// senders caches fleet.sendersOf.
-	senders string
 }
 
 // isEntryPoint reports whether requests or messages enter the fleet at the service.
@@ -158,6 +156,11 @@ func (sv *service) received() []float64 {
 		return sv.requests.Calls
 	}
 	return sv.called
+}
+
+// entries returns the operations that have each call or message to the service once.
+func (sv *service) entries() []*subject {
+	return those(sv.operations, func(s *subject) bool { return s.entry && !s.wrapper })
 }
 
 func (sv *service) hasOwnWork() bool {
@@ -579,10 +582,7 @@ func (fl *fleet) waitVaries(s *subject) bool {
 // setWait computes how long the answered calls of a condition were on their way. It reports whether they lost
 // more time there than in the callee.
 func (e *condition) setWait() bool {
-	var before float64
-	for _, step := range e.baselineSteps {
-		before += e.served[step]
-	}
+	before := totalAt(e.served, e.baselineSteps)
 	e.wait = &Change{max(e.usual.Seconds-before, 0) / e.usual.Calls, max(e.during.Seconds-tally.Total(e.served[e.from:e.to]), 0) / e.during.Calls}
 	excess := e.during.Excess(&e.usual, tally.Time)
 	return excess > 0 && (e.wait.Now-e.wait.Before)*e.during.Calls > excess/2

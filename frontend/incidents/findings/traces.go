@@ -15,7 +15,6 @@ import (
 	"github.com/clewtrace/clew/frontend/incidents/findings/parts"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/dialect"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -94,10 +93,8 @@ type span struct {
 
 	parent   *span
 	children []*span
-	// isOrphan is set until its trace is linked, if it names a parent that the trace lacks.
+	// isOrphan is set if it names a parent that its trace lacks. It may have got another.
 	isOrphan bool
-	// wasOrphan keeps that value afterwards.
-	wasOrphan bool
 	// awaited is set if the parent waited for this span.
 	awaited bool
 	// own is the time that no child accounts for, and place is where that time was spent.
@@ -258,7 +255,7 @@ const (
 func (f *finder) searchSample(ctx context.Context, p period, s spans.Selection, expected float64, over spread) (*traceql.SearchAnswer, error) {
 	wanted := s.Page
 	s.Page *= int(over)
-	s.Within = storage.TimeRange{Start: p.from, End: p.to}
+	s.Within = p
 	list := func(s spans.Selection) (*traceql.SearchAnswer, error) {
 		found, err := f.reader().First(ctx, s)
 		if err != nil {
@@ -311,12 +308,12 @@ func (sm *sample) matchesOf(listed []traceql.TraceMatch) (matching []*span) {
 // readWhole adds those of the listed traces that fit the limits.
 func (f *finder) readWhole(ctx context.Context, into *sample, listed *traceql.SearchAnswer, p period) error {
 	fitting := &traceql.SearchAnswer{Version: listed.Version}
-	size, within := 0, period{from: math.MaxUint64}
+	size, within := 0, period{Start: math.MaxUint64}
 	for _, t := range listed.Traces {
 		if into.traces[t.ID] == nil && t.Spans <= min(maxTraceSpans, sampledSpans-size) {
 			size += t.Spans
 			fitting.Traces = append(fitting.Traces, t)
-			within.from, within.to = min(within.from, t.Start), max(within.to, min(t.End, p.to+traceMargin)+1)
+			within.Start, within.End = min(within.Start, t.Start), max(within.End, min(t.End, p.End+traceMargin)+1)
 		}
 	}
 	if size == 0 {
@@ -325,7 +322,7 @@ func (f *finder) readWhole(ctx context.Context, into *sample, listed *traceql.Se
 	if err := memory.Of(ctx).Query().Charge(int64(size) * int64(unsafe.Sizeof(span{})+64)); err != nil {
 		return err
 	}
-	within.from = max(within.from, p.from-min(p.from, traceMargin))
+	within.Start = max(within.Start, p.Start-min(p.Start, traceMargin))
 	query := allSpans
 	if f.request.Environment.Others != nil {
 		query += " | select(" + environmentField + ")"
@@ -334,7 +331,7 @@ func (f *finder) readWhole(ctx context.Context, into *sample, listed *traceql.Se
 	if len(customers) > 0 {
 		query += " | select(" + semconv.Fields(customers) + ")"
 	}
-	whole := spans.Selection{Query: query, Within: storage.TimeRange{Start: within.from, End: within.to}}
+	whole := spans.Selection{Query: query, Within: within}
 	found, err := f.reader().Whole(ctx, f.request.Cache, fitting, whole)
 	texts := 0
 	for i := range found {
@@ -423,7 +420,7 @@ func markRequest(all []span, list []spans.Span) {
 func adoptOrphans(all []span) {
 	list := forOrigins(all)
 	for i := range all {
-		list[i].Outcome = all[i].outcome
+		list[i].Outcome, list[i].IsOrphan = all[i].outcome, all[i].isOrphan
 	}
 	origin.Adopt(list)
 	for i := range all {
@@ -431,7 +428,6 @@ func adoptOrphans(all []span) {
 			s.parent = &all[list[i].Parent]
 			s.parent.children = append(s.parent.children, s)
 		}
-		all[i].isOrphan = false
 	}
 }
 
@@ -441,7 +437,7 @@ func forOrigins(all []span) []origin.Span {
 	for i := range all {
 		s := &all[i]
 		list[i] = origin.Span{
-			Parent: origin.None, IsOrphan: s.isOrphan, Service: s.service.String(), Operation: s.name, Peer: s.peer,
+			Parent: origin.None, Service: s.service.String(), Operation: s.name, Peer: s.peer,
 			CallsStore: s.callsStore || s.kind == kindClient && s.role == derived.RoleWait, Kind: ptrace.SpanKind(s.kind),
 			Start: s.start, Duration: s.duration, Outcome: derived.OutcomeOK, Code: s.code, Words: s.words,
 		}
@@ -489,7 +485,6 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	s.operation = of.Operation
 	s.sentKind = int32(of.Kind)
 	s.isOrphan = of.ParentLeft <= 0 && strings.Trim(of.AsText("span:parentID"), "0") != ""
-	s.wasOrphan = s.isOrphan
 	compared := origin.OfMatch(&of, derived.OutcomeOK)
 	s.name = compared.Operation
 	s.peer = compared.Peer

@@ -17,9 +17,7 @@ import (
 // fl has all services, in steps of any length.
 func (f *finder) unevenServices(ctx context.Context, fl *fleet, line *timeline) []string {
 	uneven, err := f.screenParts(ctx, fl, line)
-	if err != nil {
-		f.Lacks.Add(partsFailed(ctx, err))
-	}
+	f.noteFailure(ctx, err, LackCheckFailed, partsUnjudged)
 	for _, known := range f.request.Ongoing {
 		if known.Only != "" { // the minutes must tell whether it goes on
 			uneven = append(uneven, known.Service)

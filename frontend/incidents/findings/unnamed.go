@@ -14,9 +14,8 @@ import (
 // Needed by TestOutcomes.
 func (fl *fleet) addUnnamedFailures(sv *service) {
 	var unnamed []rollups.Point
-	for _, s := range sv.operations {
-		hasOthers := slices.ContainsFunc(s.points, func(p rollups.Point) bool { return p.Errors < p.Calls })
-		if s.entry && !s.wrapper && !hasOthers {
+	for _, s := range sv.entries() {
+		if !slices.ContainsFunc(s.points, func(p rollups.Point) bool { return p.Errors < p.Calls }) {
 			unnamed = append(unnamed, s.points...)
 		}
 	}

@@ -35,7 +35,7 @@ func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, conditions []*l
 		checks++
 		version, err := f.failingVersion(ctx, fl, e.condition)
 		if err != nil {
-			f.Lacks.Add(NewLack(LackCheckFailed, "failed calls to dependencies were not compared by version").Because(Reason(ctx, err)))
+			f.noteFailure(ctx, err, LackCheckFailed, "failed calls to dependencies were not compared by version")
 			return
 		}
 		if version != "" {
@@ -65,7 +65,7 @@ func (f *finder) failingVersion(ctx context.Context, fl *fleet, e *condition) (s
 	var usual tally.Calls
 	for _, s := range fl.service(e.service).peers {
 		if s.dependency == e.dependency { // with its stages: a version that cannot connect sends no query
-			conditions = append(conditions, s.narrowed(cmp.Or(s.peerFilter, fl.callsByRules(s))))
+			conditions = append(conditions, s.narrowed(cmp.Or(s.peerFilter, s.callsByRules())))
 			before := fl.sumOf(s.points, e.inBaseline)
 			usual.Merge(&before, 1)
 		}
@@ -77,7 +77,7 @@ func (f *finder) failingVersion(ctx context.Context, fl *fleet, e *condition) (s
 	start, _ := e.cuts.Narrow(fl.line.time(e.from), to)
 	read := periodOf(start.Add(-changes.MaxGapSteps*time.Minute), start.Add(min(to.Sub(from), comparedMinutes*time.Minute)))
 	q := &parts.VersionQuery{
-		Source: f.source, Tenant: f.tenant, OnRead: f.addCompleteness, From: read.from, To: read.to,
+		Source: f.source, Tenant: f.tenant, OnRead: f.addCompleteness, From: read.Start, To: read.End,
 		Calls: spansOf(e.senders(), conditions...), Failed: fl.failedCalls(e.subject),
 	}
 	return q.FailingAlone(ctx, start, usual.StoredErrors/max(usual.StoredCalls, 1))

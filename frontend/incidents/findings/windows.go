@@ -77,8 +77,12 @@ func (f *finder) mayWant(sighting *ranked) bool {
 
 func (f *finder) selects(g *ranked, concerns func(service string) bool) bool {
 	inRange := g.line.minute(g.since()) < f.to && (g.ongoing || g.line.minute(g.to) > f.from)
-	isOfAny := len(f.request.AnyOf) == 0 || slices.ContainsFunc(f.request.AnyOf, concerns)
-	return inRange && isOfAny && (f.request.Service == "" || concerns(f.request.Service))
+	return inRange && f.request.asksFor(concerns)
+}
+
+// asksFor reports whether Service and AnyOf keep a finding that concerns some services.
+func (r *Request) asksFor(concerns func(service string) bool) bool {
+	return (len(r.AnyOf) == 0 || slices.ContainsFunc(r.AnyOf, concerns)) && (r.Service == "" || concerns(r.Service))
 }
 
 // incidents returns the groups that become findings.
@@ -107,9 +111,8 @@ func (f *finder) incidents(ctx context.Context) (found []*ranked, err error) {
 			sightings = slices.DeleteFunc(slices.Clone(sightings), func(sighting *ranked) bool { return f.canWait(sighting, sightings) })
 		}
 		if !f.request.SkipHourly { // it goes first, because a long range may use up most of the time
-			if hourly, err = f.longView(ctx, fl, f.request.Causes); err != nil {
-				f.Lacks.Add(NewLack(LackCheckFailed, "gradual slowdowns and silences that last for hours were not looked for").Because(Reason(ctx, err)))
-			}
+			hourly, err = f.longView(ctx, fl, f.request.Causes)
+			f.noteFailure(ctx, err, LackCheckFailed, "gradual slowdowns and silences that last for hours were not looked for")
 		}
 	}
 	// Some of the time must be left for what has been found.
@@ -200,7 +203,7 @@ func (f *finder) detectRecent(ctx context.Context, recent rollups.Minute) (*flee
 		if err == nil {
 			return fl, conditions, nil
 		}
-		f.Lacks.Add(NewLack(LackNotExamined, "incidents that began hours ago were not measured").Because(Reason(limited, err)))
+		f.noteFailure(limited, err, LackNotExamined, "incidents that began hours ago were not measured")
 		from = recent
 	}
 	fl, conditions, err := detect(ctx, from)
@@ -302,7 +305,7 @@ func (f *finder) look(ctx context.Context, w window) ([]*ranked, error) {
 // follow adds the incidents behind some sightings to those that are found, the most harmful first. A window that shows
 // an incident at another time is in turn a sighting.
 func (f *finder) follow(ctx context.Context, found, sightings []*ranked) []*ranked {
-	slices.SortStableFunc(sightings, func(a, b *ranked) int { return a.compare(b.standing) })
+	slices.SortStableFunc(sightings, func(a, b *ranked) int { return a.standing.compare(b.standing) })
 	isFound := func(g *ranked) bool {
 		isExact := g.line.step == 1 || g.ongoing || f.windowOf(g).isLong() // a long step may hold another incident too
 		return isExact && slices.ContainsFunc(found, func(o *ranked) bool { return o.has(g.group) || g.among(g.members, o.group) })

@@ -40,7 +40,7 @@ func (s *Screen) Add(service traffic.Service, operation string, isEntry bool, se
 	if s.found == nil {
 		s.found = map[servicePart]changes.Threshold{}
 	}
-	all := s.Tallies(nil, pointsOf(series))
+	all := s.Tallies(nil, PointsOf(series))
 	sources := map[Part][]*rollups.Series{}
 	for _, one := range series {
 		values := one.AttributeValues()
@@ -55,7 +55,7 @@ func (s *Screen) Add(service traffic.Service, operation string, isEntry bool, se
 		if len(of) == len(series) {
 			continue
 		}
-		points := pointsOf(of)
+		points := PointsOf(of)
 		if len(points) == 1 && points[0].Calls < changes.Hint.Bad {
 			continue
 		}
@@ -133,8 +133,8 @@ func (s *Screen) Services() []string {
 	return slices.Collect(maps.Keys(names))
 }
 
-// pointsOf allocates at most once, because points are large, and a version has those of all pods.
-func pointsOf(series []*rollups.Series) []rollups.Point {
+// PointsOf returns the points of some series. It allocates at most once, because a version has the large points of all pods.
+func PointsOf(series []*rollups.Series) []rollups.Point {
 	if len(series) == 1 {
 		return series[0].Points
 	}
