@@ -1,13 +1,19 @@
 package findings
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -55,11 +61,15 @@ func TestHangsPage(t *testing.T) {
 		"half of the requests in a pod of the entry": {pages: "errors web own -6..", says: `"web-0"`, root: func(m, i int) *step {
 			return server("web", 5, query(2)).open(m >= from && i%4 == 0).inPod("web", i%2)
 		}},
-		"a pod of the entry, before any step": {pages: "errors web own -6..", says: `"web-0"`, root: func(m, i int) *step {
-			return pick(m >= from && i%3 == 0, nil, waitingFor(false, server("cart", 5)).inPod("web", i%3))
+		"a pod of the entry and its probes, before any step": {pages: "errors web own -6..", says: `"web-0"`, root: func(m, i int) *step {
+			return pick(m >= from && i%3 == 0, nil, pick(i < 3, probe("web"), waitingFor(false, server("cart", 5))).inPod("web", i%3))
 		}},
-		"a pod of the entry that still answers probes": {pages: "errors web own -6..", says: `"web-0"`, root: func(m, i int) *step {
-			return pick(i < 3, probe("web"), server("web", 5).open(m >= from && i%3 == 0)).inPod("web", i%3)
+		"a pod of the entry whose workers are soon all taken": {pages: "errors web own -6..", says: `"web-0"`, root: func(m, i int) *step {
+			hangs := m >= from && i%3 == 0
+			return pick(hangs && m > from, nil, server("web", 5, query(2)).open(hangs).inPod("web", i%3))
+		}},
+		"a route beside a few streams": {pages: "errors web own -6..", says: "(export) hang", root: func(m, i int) *step {
+			return pick(i < 5, streamOfWeb(m, i), named("export", server("web", 5, query(2))).open(m >= from))
 		}},
 		"an inner pod, before any step": {pages: "errors cart own -6..", says: `"cart-0"`, root: func(m, i int) *step {
 			return waitingFor(m >= from && i%3 == 0, server("cart", 5).inPod("cart", i%3))
@@ -125,9 +135,106 @@ func TestWhatOnlyLooksLikeAHangPagesNobody(t *testing.T) {
 			route := routed(pick(i < 30, "/books", "/cart"), server("web", 5, query(2))).open(m >= from && i < 30)
 			return envoy("edge", 1, route.answering(200)).answering(200)
 		}},
+		"demand falls, and a callee has streams at work": {root: func(m, i int) *step {
+			partner := server("partner", 5, client(1, server("web", 5)))
+			return pick(i%3 == 0, streamOfWeb(m, i), pick(m >= -4 && i%3 == 1, nil, partner))
+		}},
+		"the only client of a pod finishes": {root: func(m, i int) *step {
+			return pick(i < 3, probe("web").inPod("web", i), pick(m >= from && i%3 == 0, nil, waitingFor(false, server("cart", 5)).inPod("web", i%3)))
+		}},
+		"the spans of a pod of the entry are lost with its probes": {root: func(m, i int) *step {
+			isLost := m >= from && i%3 == 0
+			return pick(i < 3, probe("web").open(isLost), lostAtWeb(isLost, server("cart", 5))).inPod("web", i%3)
+		}},
+		"the spans of long requests are lost": {root: func(m, i int) *step {
+			return pick(i < 40, server("web", 5), pick(m >= -14, nil, exportOfWeb(i, m >= -15)))
+		}},
 		"requests always take three minutes": {root: func(m, _ int) *step {
 			return server("web", 5, query(2), peer("models", 180e3).open(m >= -3)).open(m >= -3)
 		}},
+	})
+}
+
+// streamOfWeb returns a request that goes on for three minutes after its query.
+func streamOfWeb(m, i int) *step {
+	s := named("stream", server("web", 5, query(2), peer("feed", 1e12).open(true))).open(m >= -3)
+	s.timeout = 3*time.Minute - time.Duration(i)*time.Millisecond
+	return s
+}
+
+// exportOfWeb returns a request that takes about 90 seconds. A few are quick, or the route would count as a stream.
+func exportOfWeb(i int, isOpen bool) *step {
+	return named("export", server("web", 5, query(2), peer("files", pick(i%10 == 0, 50, 90e3)).open(isOpen))).open(isOpen)
+}
+
+// hangsIn returns the services whose requests hang, as the background round of a minute sees it.
+func hangsIn(t *testing.T, w *world, m int) (services []string) {
+	end := now.Add(time.Duration(m) * time.Minute)
+	r := Request{Start: end.Add(-10 * time.Minute), End: end, LastRound: end.Add(-time.Minute)}
+	for _, c := range Judge(t.Context(), w.querier, tenant.Single, r).Conditions {
+		if c.Hang != nil && c.IsFiring() && c.Excuse == "" {
+			services = append(services, c.Service)
+		}
+	}
+	return services
+}
+
+func TestHangsPageIfRequestsAreUsuallyLong(t *testing.T) {
+	w := newWorld(t)
+	w.isEven = true
+	w.run(45, 60, func(m, i int) *step { return pick(i < 40, server("web", 5), exportOfWeb(i, m >= -10)) })
+	if got := hangsIn(t, w, 0); !slices.Equal(got, []string{"web"}) {
+		t.Errorf("hangs in %q", got)
+	}
+}
+
+// dipOfFleet has 24 services that lose most of their demand. The requests of the last one hang.
+func dipOfFleet(t *testing.T) *world {
+	const services = 24
+	w := newWorld(t)
+	w.isEven = true
+	return w.run(25, 30*services, func(m, i int) *step {
+		isMissing := m >= -6 && i/services%3 > 0
+		if i%services == 0 {
+			return server("web", 5, query(2)).open(isMissing)
+		}
+		return pick(isMissing, nil, server(fmt.Sprint("api-", i%services), 5))
+	})
+}
+
+func TestHangsPageAmongManyFalls(t *testing.T) {
+	w := dipOfFleet(t)
+	if got := slices.Concat(hangsIn(t, w, -2), hangsIn(t, w, -1), hangsIn(t, w, 0)); !slices.Equal(slices.Compact(got), []string{"web"}) {
+		t.Errorf("hangs in %q", got)
+	}
+}
+
+// withoutPods is a source that cannot count by pod. It fails at once, or else when the time is up.
+type withoutPods struct {
+	*querier.Querier
+	waits bool
+}
+
+func (s withoutPods) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	if len(r.Attributes) == 0 {
+		return s.Querier.Rollups(ctx, id, r)
+	}
+	if s.waits {
+		<-ctx.Done()
+	}
+	return nil, errors.New("too many pods")
+}
+
+func TestHangChecksLeaveTimeForTheRest(t *testing.T) {
+	w := dipOfFleet(t)
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		a, err := paging.Judge(ctx, withoutPods{w.querier, true}, tenant.Single, paging.Request{From: rollups.Of(now) - 10, To: rollups.Of(now)})
+		if err != nil || a.Unread == nil || time.Since(began) > time.Minute/2 {
+			t.Errorf("after %s: %v, %+v", time.Since(began), err, a)
+		}
 	})
 }
 
@@ -138,8 +245,15 @@ func lostAtWeb(is bool, callee *step) *step {
 // The hung requests never get their spans, so only the later ones can give the all-clear.
 func TestHangLastsUntilItsRequestsFinishAgain(t *testing.T) {
 	const from, to = -40, -15
+	const unread = "orphans, and pods that cannot be read"
+	orphans := func(m, i int) *step { return server("web", 5, query(2)).open(between(m, from, to) && i%3 == 0) }
 	for name, root := range map[string]func(m, i int) *step{
-		"orphans": func(m, i int) *step { return server("web", 5, query(2)).open(between(m, from, to) && i%3 == 0) },
+		"orphans": orphans,
+		unread:    orphans,
+		"a pod whose workers are soon all taken": func(m, i int) *step {
+			hangs := between(m, from, to) && i%3 == 0
+			return pick(hangs && m > from, nil, server("web", 5, query(2)).open(hangs).inPod("web", i%3))
+		},
 		"orphans, and less demand afterwards": func(m, i int) *step {
 			return pick(m >= to && i%3 == 0, nil, server("web", 5, query(2)).open(between(m, from, to) && i%3 == 0))
 		},
@@ -150,11 +264,12 @@ func TestHangLastsUntilItsRequestsFinishAgain(t *testing.T) {
 		w := newWorld(t)
 		w.isEven = true
 		w.run(80, 60, root)
+		source := pick[spans.Counter](name == unread, withoutPods{Querier: w.querier}, w.querier)
 		var known []paging.Condition
 		for m := from + 3; m <= to+12; m++ {
 			end := now.Add(time.Duration(m) * time.Minute)
-			j := Judge(t.Context(), w.querier, tenant.Single, Request{Start: end.Add(-10 * time.Minute), End: end, Known: known})
-			if len(j.Conditions) == 0 || j.Unread != nil || len(known) > 0 && !j.Conditions[0].IsSame(&known[0]) {
+			j := Judge(t.Context(), source, tenant.Single, Request{Start: end.Add(-10 * time.Minute), End: end, Known: known})
+			if len(j.Conditions) == 0 || j.Unread != nil && name != unread || len(known) > 0 && !j.Conditions[0].IsSame(&known[0]) {
 				t.Fatalf("%s: minute %d has %+v, %v", name, m, j.Conditions, j.Unread)
 			}
 			if m <= to && (!j.Conditions[0].IsFiring() || j.Conditions[0].Hang == nil) {
@@ -223,6 +338,14 @@ func TestWorkIsJudgedWhenItEnds(t *testing.T) {
 	})
 	checkPaging(t, map[string]pagingCase{
 		"a rollout cuts pod by pod": {root: cutAt(func(i int) int { return -14 + i%3 })},
+		"a restart cuts streams of 20 minutes": {root: func(m, i int) *step {
+			isCut := between(m, -22, -2)
+			return pick(i%4 == 0, stream(m, pick(isCut, i, 0), pick(isCut, -2, m+20), isCut), server("web", 5))
+		}},
+		"three runs of a long job fail": {pages: "errors report own -26..", root: func(m, i int) *step {
+			run := job("report", query(20e3)).failing(m >= -26, "bug")
+			return pick(i == 0 && m%12 == -2, run, server("web", 5))
+		}},
 		"they keep breaking": {pages: "errors app feed dependency -15..", root: func(m, i int) *step {
 			return pick(i%4 == 0, stream(m, 0, m+pick(m >= -15, 1, 10), m >= -15), server("web", 5))
 		}},

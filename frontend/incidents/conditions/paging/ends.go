@@ -23,7 +23,12 @@ func (j *judge) isCut(ctx context.Context, e *Entry, c *Condition) bool {
 	if c.Signal == Slow || e.usualSeconds(e.index(c.Onset())) < patience || !j.mayCheck() {
 		return false
 	}
-	h := j.newHarmCheck(ctx, e, c, checkedMinutes)
+	// The last minutes may hold only one run of a job. In all minutes, a cut may outweigh the failures that follow it.
+	return endTogether(j.newHarmCheck(ctx, e, c, checkedMinutes)) && endTogether(j.newHarmCheck(ctx, e, c, History))
+}
+
+// endTogether reports whether the harmed requests of a check, which may be nil, end in a few moments.
+func endTogether(h *harmCheck) bool {
 	if h == nil {
 		return false
 	}

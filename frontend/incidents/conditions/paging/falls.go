@@ -105,6 +105,12 @@ func (e *Entry) settled(before int) int {
 	return e.running()
 }
 
+// longMinutes returns about orphanFactor times the usual duration before a minute. It takes so long until the orphans of
+// a hang outnumber the requests at work.
+func (e *Entry) longMinutes(before int) int {
+	return (e.running() - e.settled(before)) * orphanFactor / 2
+}
+
 // extended returns a fall with the later minutes that belong to it.
 func (e *Entry) extended(f *Fall) *Fall {
 	longer := *f

@@ -3,6 +3,7 @@ package paging
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -55,6 +56,7 @@ type suspect struct {
 	*Entry
 	fall, known *Fall
 	hang        *Hang
+	err         error // of its check
 }
 
 // addHangs counts the hung requests of one service's entries. Falls at the same time share the check of the clearest.
@@ -70,17 +72,16 @@ func (j *judge) addHangs(ctx context.Context, entries []*Entry) {
 	})
 	for i, s := range suspects {
 		if at := slices.IndexFunc(suspects[:i], s.isPartOf); at >= 0 {
-			s.hang = suspects[at].hang
+			s.hang, s.err = suspects[at].hang, suspects[at].err
 			s.beginAt(max(s.fall.From, suspects[at].fall.From))
-		} else if j.hangChecks++; j.hangChecks <= maxChecks || s.known != nil {
-			var err error
-			s.hang, err = j.hangOf(ctx, s)
-			j.Unread = cmp.Or(j.Unread, err)
-			s.Partial = s.Partial || err != nil && s.known != nil
+		} else if s.known != nil || j.mayCheckFall() {
+			s.hang, s.err = j.hangOf(ctx, s)
+			j.Unread = cmp.Or(j.Unread, s.err)
 		}
 	}
 	for _, s := range suspects {
-		if s.hang == nil { // a known hang keeps the minutes that it had
+		if s.hang == nil { // a known hang keeps the minutes that it had, and must not end while it may go on
+			s.Partial = s.Partial || s.err != nil && s.known != nil && s.fall.To > s.known.To
 			s.fall = s.known
 			s.hang = &Hang{Service: s.node()}
 		}
@@ -90,6 +91,12 @@ func (j *judge) addHangs(ctx context.Context, entries []*Entry) {
 			s.hung = s
 		}
 	}
+}
+
+// mayCheckFall reports whether a new fall is checked in this minute. Those beyond the limit take turns.
+func (j *judge) mayCheckFall() bool {
+	j.hangChecks++
+	return j.hangChecks <= maxChecks || (j.hangChecks+int(j.To))%busyMinutes == 0
 }
 
 // isPartOf reports whether the check of another suspect holds for this one too. A far deeper fall may hang all the same.
@@ -114,7 +121,8 @@ func (j *judge) suspectOf(e *Entry) *suspect {
 		return nil
 	}
 	unjudged := e.index(max(j.From, j.Followed))
-	earliest := unjudged - comparedMinutes
+	unjudged -= e.running() - e.settled(unjudged) // the fall of long work shows late
+	earliest := unjudged - comparedMinutes - e.longMinutes(unjudged)
 	var latest *Fall
 	for _, c := range j.Known {
 		switch {
@@ -169,6 +177,8 @@ type hangCheck struct {
 	// services are that of the entry, and those behind it.
 	services       []string
 	before, during minutes
+	// hasSilentPod is set once a check has found one in the entry.
+	hasSilentPod bool
 }
 
 // whole returns during without the first minute of the fall, which is a mix.
@@ -180,21 +190,22 @@ type minutes struct{ from, to rollups.Minute }
 func (m minutes) length() float64           { return float64(m.to - m.from) }
 func (m minutes) within() storage.TimeRange { return timeRange(m.from, m.to) }
 
-// hangOf returns nil unless the last minutes of a fall show a hang. If hardly any request finishes, all workers may be
-// taken, and later requests leave no sign. Then its first minutes count too.
+// hangOf returns nil unless the last minutes of a fall show a hang. If hardly any request of the entry or of one
+// of its pods finishes, all workers may be taken, and later requests leave no sign. Then its first minutes count too.
 func (j *judge) hangOf(ctx context.Context, s *suspect) (*Hang, error) {
-	if deadline, ok := ctx.Deadline(); ok { // harm that spans show must still be judged
+	if deadline, ok := ctx.Deadline(); ok { // all checks together leave half of the time for the harm that spans show
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/4)
+		ctx, cancel = context.WithTimeout(ctx, (time.Until(deadline)-j.hangTime)/4)
 		defer cancel()
+		defer func(began time.Time) { j.hangTime += time.Since(began) }(time.Now())
 	}
 	f := s.fall
 	h := &hangCheck{judge: j, suspect: s, services: j.survey.calleesOf([]string{s.Service})}
 	h.before = minutes{f.From - 1 - thinMinutes, f.From - 1}
-	h.during = minutes{max(f.From+1, f.To-thinMinutes), f.To}
+	h.during = minutes{max(f.From+1, f.To-thinMinutes-rollups.Minute(s.longMinutes(s.index(f.From)))), f.To}
 	isTotal := s.sum(s.index(h.during.from), s.index(f.To), requests) <= leftShare*f.Usual*h.during.length()
 	hang, err := h.check(ctx, h.missing(f, s.index(h.during.from), s.index(f.To))/orphanFactor)
-	if hang == nil && err == nil && isTotal {
+	if hang == nil && err == nil && (isTotal || h.hasSilentPod) {
 		h.during = minutes{f.From - 1, min(f.From+thinMinutes, f.To)}
 		return h.check(ctx, 0)
 	}
@@ -210,6 +221,8 @@ func (h *hangCheck) check(ctx context.Context, least float64) (*Hang, error) {
 	pods, err := h.readPods(ctx, len(orphans) == 0 && h.known == nil) // orphans are enough without them
 	hang := pods.silent(h.node(), len(orphans) > 0, least/h.during.length())
 	if len(orphans) == 0 {
+		own := pods.lossOf(h.node())
+		h.hasSilentPod = own.isOfPods(false)
 		return hang, err
 	}
 	if hang == nil {
@@ -246,7 +259,11 @@ func (h *hangCheck) addedOrphans(ctx context.Context, least float64) ([]orphan, 
 	}
 	// A service may always have orphans, as for work that a message of an untraced sender starts.
 	earlier, err := h.orphans(ctx, h.before, stored)
-	usual := float64(len(earlier)) * h.during.length() / h.before.length()
+	if err != nil {
+		return nil, err
+	}
+	running, err := h.runningBefore(ctx, stored)
+	usual := float64(len(earlier))*h.during.length()/h.before.length() + running
 	added := (float64(len(found)) - usual) * stored / sampledTraces * weight
 	// If spans stop arriving, the requests that were at work leave orphans too.
 	atWork := h.fall.Usual * h.usualSeconds(from) / 60
@@ -260,6 +277,21 @@ func (h *hangCheck) addedOrphans(ctx context.Context, least float64) ([]orphan, 
 		err = h.dateBy(ctx, len(earlier), stored)
 	}
 	return found, err
+}
+
+// runningBefore samples the long requests that would have left orphans in the minutes before the fall, if those had been
+// read as soon as the minutes during it are. They may be of any operation, and have ended since.
+func (h *hangCheck) runningBefore(ctx context.Context, stored float64) (running float64, err error) {
+	services := traffic.OfServices(h.services)
+	query := fmt.Sprintf("{ %s && duration > %gs } > { %s && kind != server && kind != consumer }", services, patience, services)
+	traces, err := h.sample(ctx, query, h.before.within(), sampledTraces, stored)
+	then := timeRange(h.before.from, h.before.to+h.To-h.during.to).End
+	for i := range traces {
+		if traces[i].End > then && slices.ContainsFunc(spans.In(&traces[i]), func(s spans.Span) bool { return s.End <= then }) {
+			running++
+		}
+	}
+	return running, err
 }
 
 // dateBy lets a new fall begin with its orphans, apart from some usual ones.

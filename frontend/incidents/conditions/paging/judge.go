@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
@@ -89,6 +90,8 @@ type judge struct {
 	environment       *Entry
 	// These count the checks of new harm, of known harm, and of falls.
 	checks, rechecks, hangChecks int
+	// hangTime is what the checks of falls have taken.
+	hangTime time.Duration
 }
 
 // Judge answers a request. It fails only if it cannot tell which entries there are.

@@ -40,9 +40,10 @@ type podRates struct {
 	before, during float64
 	// atFirst is the same for the first minutes of a new fall. An autoscaler removes a pod well after the demand has gone.
 	atFirst float64
-	// expected is the stored requests that it should have during the fall. isProbed is set if it answers probes then.
+	// expected is the stored requests that it should have during the fall.
 	expected float64
-	isProbed bool
+	// wasProbed and isProbed are set if it answers probes before the fall, and during it.
+	wasProbed, isProbed bool
 	// earlier is the rate in the minutes that precede those of before. It is 0 for a new pod.
 	earlier float64
 }
@@ -84,6 +85,8 @@ func (h *hangCheck) readPods(ctx context.Context, withFirst bool) (podCounts, er
 			switch stored, _ := s.Points[0].Stored(); {
 			case s.Role == derived.RoleProbe && in == during:
 				rates.isProbed = true
+			case s.Role == derived.RoleProbe && in == h.before:
+				rates.wasProbed = true
 			case typeOf(&s.Key) != Operation:
 				continue
 			case in == earlier:
@@ -109,10 +112,10 @@ func (h *hangCheck) readPods(ctx context.Context, withFirst bool) (podCounts, er
 type podLoss struct {
 	Hang
 	silent, rest float64
-	// left is the requests that the rest still finishes, and taken what its new pods have gained. answers is set if a
-	// silent pod answers probes.
+	// left is the requests that the rest still finishes, and taken what its new pods have gained. isFrozen is set if a
+	// silent pod has stopped answering probes.
 	left, taken float64
-	answers     bool
+	isFrozen    bool
 }
 
 func (all podCounts) lossOf(n rollups.Node) podLoss {
@@ -128,7 +131,7 @@ func (all podCounts) lossOf(n rollups.Node) podLoss {
 			continue
 		}
 		loss.silent += rates.before - rates.during
-		loss.answers = loss.answers || rates.isProbed
+		loss.isFrozen = loss.isFrozen || rates.wasProbed && !rates.isProbed
 		loss.PodKey = max(loss.PodKey, p.key)
 		loss.Pods = append(loss.Pods, p.name)
 	}
@@ -158,16 +161,16 @@ func (l *podLoss) isOfPods(hasOrphans bool) bool {
 	return l.Pods != nil && l.left > max(l.rest, 0) && (goOn || hasOrphans && l.rest > -l.silent)
 }
 
-// silent returns the hang that silent pods show, or nil. It takes a second sign: orphans, probes that the pods still
-// answer, or a service without silent pods that lacks the same requests. For a callee's pods that is the entry.
-// Those must lack at least some requests a minute, because among many thin pods one is always silent by chance.
+// silent returns the hang that silent pods show, or nil. Without orphans, a service without silent pods must lack the
+// same requests. For a callee's pods that is the entry. They must lack at least some requests a minute, because among
+// many thin pods one is always silent by chance. A pod of the entry must be frozen, or its only client may have finished.
 func (all podCounts) silent(entry rollups.Node, hasOrphans bool, least float64) *Hang {
 	own := all.lossOf(entry)
-	isSure := hasOrphans || own.answers
+	isSure := hasOrphans
 	var worst podLoss
 	for _, n := range slices.SortedFunc(maps.Keys(all), rollups.Node.Compare) {
 		loss := all.lossOf(n)
-		isSure = isSure || loss.Pods == nil && loss.rest >= own.silent/2
+		isSure = isSure || own.isFrozen && loss.Pods == nil && loss.rest >= own.silent/2
 		if loss.isOfPods(hasOrphans) && loss.silent > worst.silent {
 			worst = loss
 		}
