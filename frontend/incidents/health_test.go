@@ -168,7 +168,7 @@ func TestLimitOnBytesRemovesTheLeastSevere(t *testing.T) {
 		for i := range 9 {
 			f := outage("pay")
 			f.Title = fmt.Sprint(i)
-			f.Summary = strings.Repeat("x", 9_900)
+			f.Summary = strings.Repeat("x", 9_700)
 			f.Severity = findings.Minor
 			if i == 0 {
 				f.Severity = findings.Critical

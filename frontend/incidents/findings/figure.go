@@ -31,7 +31,7 @@ func (f *Finding) measureName() string {
 	case Lag:
 		return "Lag"
 	case Calls:
-		return words.Voice{}.Fill("Calls${ to 1} for each request", f.Peer)
+		return words.Voice{}.Fill("Calls${ to 1} for each request", mask.Text(f.Peer))
 	}
 	return cmp.Or(f.Measure, "Duration")
 }
@@ -44,11 +44,11 @@ func (f *Finding) measuredCalls() (of string) {
 	case f.Provisional || f.Service == "":
 		return ""
 	case f.Dependency != "" && f.Place == nil:
-		of = "calls from " + f.Service + " to " + f.Dependency
+		of = "calls from " + mask.Text(f.Service) + " to " + mask.Text(f.Dependency)
 	case f.Operation != "":
-		of = f.Service + " (" + words.OperationWords(f.Operation) + ")"
+		of = mask.Text(f.Service) + " (" + mask.Text(words.OperationWords(f.Operation)) + ")"
 	default:
-		of = f.Service
+		of = mask.Text(f.Service)
 	}
 	if f.Only != "" {
 		return " of " + of + " with " + mask.Shortened(f.Only, maxTextBytes)
