@@ -57,6 +57,8 @@ type Cause struct {
 	Customers int `json:"customers,omitempty"`
 	// Call is set if Condition selects other spans of the traces than the calls. It is an affected call with the cause.
 	Call Call `json:"-"`
+	// NamedBy is the service whose span names the customer in the trace of Call.
+	NamedBy *string `json:"-"`
 }
 
 // Excludes reports whether two causes have the same attribute, and are known to have no value in common.

@@ -3,6 +3,7 @@ package differences
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/internal/memory"
@@ -46,7 +47,8 @@ func (s *causeSearch) customerOfTraces(ctx context.Context, other Cause) ([]Caus
 			c.key, c.variants = attribute, []string{c.Value}
 			call := samples[selected][slices.IndexFunc(samples[selected], c.isIn)]
 			c.Attribute, c.Call, c.Sampled = attribute, call.Call, int(d.stored.spans.both())
-			c.Condition = attribute + " = " + call.flags[attribute][0].field
+			naming := call.flags[attribute][0]
+			c.Condition, c.NamedBy = attribute+" = "+naming.field, &naming.service
 			return []Cause{c.Cause}, nil
 		}
 	}
@@ -80,13 +82,15 @@ func (q *Query) sampleCustomers(ctx context.Context, calls string, expected floa
 		ids, flags[sample[i].Trace] = append(ids, sample[i].Trace), sample[i].flags
 	}
 	found, err := q.search(ctx, false, spans.Selection{
-		Query:  "{ " + spans.AnyCustomer(q.Customers) + " } | select(" + semconv.Fields(q.Customers) + ")",
+		Query:  "{ " + spans.AnyCustomer(q.Customers) + " } | select(resource." + semconv.ServiceName + ", " + semconv.Fields(q.Customers) + ")",
 		Within: storage.TimeRange{Start: q.During.Start - min(q.During.Start, requestReach), End: q.During.End + requestReach},
 		Sample: spans.ByID(ids), Page: len(ids), SpansOfTrace: len(q.Customers),
 	})
 	for i := range found {
-		for _, c := range spans.CustomersIn(spans.In(&found[i]), q.Customers) {
-			flags[found[i].ID][c.Attribute] = []evaluation{{key: c.Attribute, variant: c.Name, field: c.Literal}}
+		for _, span := range slices.Backward(spans.In(&found[i])) { // the first span wins
+			for _, c := range spans.CustomersIn([]spans.Span{span}, q.Customers) {
+				flags[found[i].ID][c.Attribute] = []evaluation{{key: c.Attribute, variant: c.Name, field: c.Literal, service: strings.Clone(span.Service)}}
+			}
 		}
 	}
 	return sample, err

@@ -47,6 +47,7 @@ type evaluation struct {
 	key, variant string
 	source       flagSource
 	field        string
+	service      string // is set only for a customer
 }
 
 // Call identifies a span.
@@ -209,7 +210,7 @@ func (q *Query) readEvaluations(ctx context.Context, traces spans.Selection, sou
 					name.id = s.AsText("span:parentID")
 				}
 				if !slices.ContainsFunc(at[name], isKnown) {
-					at[name] = append(at[name], evaluation{key, variant, source, field})
+					at[name] = append(at[name], evaluation{key: key, variant: variant, source: source, field: field})
 				}
 			}
 		}

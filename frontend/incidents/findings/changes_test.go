@@ -188,6 +188,19 @@ func TestAReleaseIsACauseOnlyOnEvidence(t *testing.T) {
 	}
 }
 
+// Namespace-restricted users get the cause only if they see all services that the finding names.
+func TestCauseNamesTheServiceThatKnowsTheCustomer(t *testing.T) {
+	w := seededWorld(t)
+	w.isEven, w.paging.Customers = true, []string{"tenant.id"}
+	found := w.run(25, 40, func(m, i int) *step {
+		billing := server("billing", 2).with("tenant.id", pick(i%4 == 0, "acme", fmt.Sprint("t", i)))
+		return server("web", 5, client(1, billing)).failing(m >= -5 && i%4 == 0, "no currency")
+	}).find(true)
+	if got := causesIn(found); got != "[span.tenant.id=acme]" || !slices.Contains(found[0].Services(), "billing") {
+		t.Errorf("the cause is %s, and the services are %q", got, found[0].Services())
+	}
+}
+
 // refusingFlags is a querier that cannot search for flags.
 type refusingFlags struct{ *querier.Querier }
 

@@ -244,7 +244,10 @@ func (f *Finding) setCauses(causes []Cause, during period) {
 		if time.Duration(minutes+1)*time.Minute <= g.line.time(g.to).Sub(g.line.time(g.since())) {
 			c.Minutes = minutes
 		}
-		c.Call = differences.Call{}
+		if c.NamedBy != nil { // who may not see that service must not learn its customers
+			f.named = append(f.named, *c.NamedBy)
+		}
+		c.Call, c.NamedBy = differences.Call{}, nil
 		if f.Operation == "" && f.Dependency == "" {
 			c.Operation = g.lead().operation
 		}
