@@ -8,9 +8,11 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/frontend/notify/receivers"
@@ -190,16 +192,33 @@ func (w *worker) edit(key string, rs ruleState, next *definition) *ruleState {
 // withFormer adds the form that a rule has had until now. Without alerts, only the mutes of its name follow it.
 func withFormer(list []receivers.Former, f receivers.Former, hasAlerts bool) []receivers.Former {
 	if !hasAlerts {
-		f = receivers.Former{Labels: maps.Clone(f.Labels)}
-		delete(f.Labels, receivers.SeverityLabel)
+		f = nameOf(f)
 	}
 	f.Until = time.Now().UnixMilli()
 	list = slices.DeleteFunc(slices.Clone(list), func(old receivers.Former) bool { return time.Since(time.UnixMilli(old.Until)) > notify.LongestMute })
 	return append(list[max(0, len(list)-maxFormer+1):], f)
 }
 
+func nameOf(f receivers.Former) receivers.Former {
+	f = receivers.Former{Labels: maps.Clone(f.Labels), Until: f.Until}
+	delete(f.Labels, receivers.SeverityLabel)
+	return f
+}
+
+// outlived leaves only the names of those forms whose alerts have all ended, because later alerts may be of another
+// service or environment. The first evaluation after an edit may have found the old alerts under other labels.
+func outlived(list []receivers.Former, active []alert, interval time.Duration) []receivers.Former {
+	list = slices.Clone(list)
+	for i, f := range list {
+		if !slices.ContainsFunc(active, func(a alert) bool { return a.ActiveAt.Add(-interval).UnixMilli() <= f.Until }) {
+			list[i] = nameOf(f)
+		}
+	}
+	return list
+}
+
 // relabelled returns pending alerts with the labels of an edited rule. Those that it finds again need not wait for its
-// `for` a second time.
+// `for` a second time. A changed template stands for its value until the next evaluation.
 func relabelled(alerts []alert, old, next map[string]string) (pending []alert) {
 	for _, a := range alerts {
 		a.Labels, a.FiredAt = maps.Clone(a.Labels), time.Time{}
@@ -212,6 +231,37 @@ func relabelled(alerts []alert, old, next map[string]string) (pending []alert) {
 		pending = append(pending, a)
 	}
 	return pending
+}
+
+// expanded returns the alerts with the labels that an evaluation has found for the templates that relabelled has left.
+func (rs *ruleState) expanded(found []alert) []alert {
+	old := rs.Alerts
+	if rs.Definition == nil {
+		return old
+	}
+	var names []string
+	for name, text := range rs.Definition.Labels {
+		if strings.Contains(text, "{{") && slices.ContainsFunc(old, func(a alert) bool { return a.Labels[name] == text }) {
+			names = append(names, name)
+		}
+	}
+	if names == nil {
+		return old
+	}
+	rest := func(a alert) string {
+		return labels.NewBuilder(labels.FromMap(a.Labels)).Del(names...).Labels().String()
+	}
+	byRest := map[string]map[string]string{}
+	for _, a := range found {
+		byRest[rest(a)] = a.Labels
+	}
+	old = slices.Clone(old)
+	for i, a := range old {
+		if next := byRest[rest(a)]; next != nil && !a.firing() {
+			old[i].Labels = next
+		}
+	}
+	return old
 }
 
 // end resolves those of some alerts that fire, without a recovery. stateMu is held.

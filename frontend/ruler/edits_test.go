@@ -25,6 +25,7 @@ var fileEdits = map[string]struct {
 	"name":               {editedRule, []string{"High", "Tall"}, "resolved High edited, firing Tall"},
 	"name and threshold": {editedRule, []string{"High", "Tall", "> 1", "> 2"}, "resolved High edited, firing Tall"},
 	"severity":           {editedRule, []string{"warning", "critical"}, "resolved High edited, firing High"},
+	"template":           {editedRule, []string{"warning", `warning, level: "{{ $value }}"`}, "resolved High edited, firing High"},
 	"threshold":          {editedRule, []string{"> 1", "> 9"}, "resolved High edited"},
 	"recording rule":     {editedRule, []string{"vector(5)", "vector(0)"}, "resolved High edited"},
 	"lower threshold":    {editedRule, []string{"> 1", "> 0"}, ""},
@@ -146,6 +147,20 @@ func TestMuteHidesNoOtherProblemAfterAnEdit(t *testing.T) {
 			l.wantMessages(2*time.Minute, c.want)
 		})
 	}
+}
+
+func TestMuteOfAnEnvironmentHidesNoLaterAlertOfAWidenedRule(t *testing.T) {
+	const rule = `groups: [{name: g, rules: [{alert: Down, expr: minute() < 6 or minute() > 10, labels: {environment: staging}}]}]`
+	withWebhook(t, "", func(l *lab) {
+		l.write("a.yaml", "groups: []")
+		r, _ := l.start(nil)
+		l.mute(r, `"environment": "staging"`)
+		l.write("a.yaml", rule)
+		l.until(3)
+		l.write("a.yaml", strings.Replace(rule, "environment: staging", "", 1))
+		l.wantMessages(6*time.Minute, "")
+		l.wantMessages(5*time.Minute, "firing Down")
+	})
 }
 
 func TestRecoveryAfterAnEditHasNoOutcome(t *testing.T) {

@@ -49,14 +49,14 @@ func (w *worker) enter(o outcome) (good bool) {
 	rs, now := old, o.at.Add(o.offset)
 	rs.Evaluated, rs.Took, rs.Error = time.Now(), o.took, ""
 	if o.err == nil {
-		active, resolved := o.advance(old.Alerts, o.found, now, o.at.Sub(old.Good))
+		active, resolved := o.advance(old.expanded(o.found), o.found, now, o.at.Sub(old.Good))
 		active, resolved = applyDoubts(o.doubts, active, resolved)
 		if grown := bytesOf(active) - bytesOf(old.Alerts); grown > 0 && w.alertBytes+grown > int64(w.cfg.MaxAlertBytes) {
 			o.err = w.tooManyAlerts()
 		} else {
 			distinguish(active, old.Alerts)
 			rs.Alerts, rs.Good, rs.Lapsed = active, o.at, false
-			rs.Omission = o.omission
+			rs.Omission, rs.Former = o.omission, outlived(old.Former, active, o.interval)
 			w.alertBytes += grown
 			w.resolve(o.key, resolved)
 		}
