@@ -98,14 +98,20 @@ func (i *Incident) noteMutes(d *notify.Deliveries) {
 	}
 	mutes := d.Mutes()
 	selecting := i.mutesAmong(mutes)
+	last := map[string]Event{}
+	for _, e := range i.Events {
+		last[e.Mute] = e
+	}
 	for _, m := range mutes {
-		if slices.Contains(selecting, m.ID) && len(i.Events) < maxEvents/2 {
+		if slices.Contains(selecting, m.ID) && last[m.ID].Kind != Muted && len(i.Events) < maxEvents/2 {
+			if last[m.ID].Kind == Unmuted { // it selects the incident again
+				m.At = time.Now().UnixMilli()
+			}
 			i.note(Event{At: m.At, Kind: Muted, Mute: m.ID, By: shortName(m.By), Until: m.Until})
 		}
 	}
 	for _, e := range i.Events {
-		isEnd := func(o Event) bool { return o.Kind == Unmuted && o.Mute == e.Mute }
-		if e.Kind == Muted && !slices.Contains(selecting, e.Mute) && !slices.ContainsFunc(i.Events, isEnd) {
+		if e.Kind == Muted && e == last[e.Mute] && !slices.Contains(selecting, e.Mute) {
 			i.note(Event{At: min(e.Until, time.Now().UnixMilli()), Kind: Unmuted, Mute: e.Mute})
 		}
 	}

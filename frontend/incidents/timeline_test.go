@@ -84,6 +84,24 @@ func TestTimelineHasTheMuteTheRiseAndBothMessages(t *testing.T) {
 	})
 }
 
+func TestTimelineHasAMuteThatSelectsTheIncidentAgain(t *testing.T) {
+	inPagedShop(t, func(t *testing.T, p *pagedShop) {
+		p.sendWorsening()
+		p.until(35, "firing s1")
+		p.mute("s1")
+		r := p.only()
+		r.Events = nil
+		for _, service := range []string{"s1", "other", "s1", "s1", "other"} {
+			r.Finding.Service = service
+			r.noteMutes(p.o.Notifier.Deliveries(t.Context(), tenant.Single))
+			time.Sleep(time.Second)
+		}
+		if got := strings.Join(eventWords(r.Events), ", "); got != "muted ann, unmuted, muted ann, unmuted" {
+			t.Errorf("the events are %q", got)
+		}
+	})
+}
+
 func TestIncidentThatRisesAndEndsDuringAMuteIsResolvedOnce(t *testing.T) {
 	inPagedShop(t, func(t *testing.T, p *pagedShop) {
 		p.sendWorsening()
