@@ -52,19 +52,15 @@ type excuse struct {
 // excuseFailures changes the failures that are no evidence, up to the first that is. If mayLeaveOut is set, it stops at
 // the first excuse that leaves the version other minutes, leaves its minutes out, and returns the reason for that.
 func (c *check) excuseFailures(ctx context.Context, mayLeaveOut bool) (*Reason, error) {
-	// An excuse for some operations or errors holds for the others too, whose calls may be too few to show it.
 	excuses := map[string]*excuse{}
 	for i := range len(c.out.Reasons) {
 		r := c.out.Reasons[i]
 		if r.Verdict != Fail {
 			continue
 		}
-		e := excuses[r.Of]
-		if e == nil {
-			var err error
-			if e, err = c.findExcuse(ctx, &r); e == nil || err != nil {
-				return nil, err
-			}
+		e, err := c.findExcuse(ctx, &r, excuses[r.Of])
+		if e == nil || err != nil {
+			return nil, err
 		}
 		excuses[r.Of] = e
 		if r.Of == "errors" {
@@ -87,14 +83,14 @@ func (c *check) excuseFailures(ctx context.Context, mayLeaveOut bool) (*Reason, 
 	return nil, nil
 }
 
-// findExcuse returns nil if a failure is the version's.
-func (c *check) findExcuse(ctx context.Context, r *Reason) (*excuse, error) {
-	var e *excuse
+// findExcuse returns nil if a failure is the version's. The excuse of other operations or errors, if any, holds for bad
+// calls that are too few to show their own.
+func (c *check) findExcuse(ctx context.Context, r *Reason, ofOthers *excuse) (*excuse, error) {
 	h, err := c.readHistory(ctx, r.symptom)
-	if err == nil {
-		e, err = c.examine(ctx, r, h)
+	if err != nil || ofOthers != nil && h.trouble.Bad < manyCalls {
+		return ofOthers, err
 	}
-	if e != nil || err != nil {
+	if e, err := c.examine(ctx, r, h); e != nil || err != nil {
 		return e, err
 	}
 	// The calls of all operations tell more exactly when a trouble began, and whom it hits.
@@ -153,15 +149,16 @@ func (c *check) examine(ctx context.Context, r *Reason, h *history) (*excuse, er
 		e.allowsPass = isOver
 	case cause == aDependency && isOver:
 		e.why, e.allowsPass = "it has ended by itself", true
-	case cause == aDependency && r.Of != "latency": // a version may well slow a dependency down for everybody
-		e.why = "other services have it too"
-		isOwn, err = c.failsAlone(ctx, e.during)
+	case cause == aDependency && (r.Of != "latency" || c.hasOutage): // a version may well slow a dependency down for everybody
+		e.why, err = c.findOutage(ctx, e.during.from)
+		isOwn = e.why == ""
 	default:
 		isOwn = true
 	}
 	if isOwn || err != nil {
 		return nil, err
 	}
+	c.hasOutage = c.hasOutage || cause == aDependency && r.Of != "latency" && !isOver
 	if e.why != "" && cause != "" {
 		e.why += ", and "
 	}

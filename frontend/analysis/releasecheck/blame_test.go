@@ -34,6 +34,10 @@ func TestWhatIsEvidence(t *testing.T) {
 	isLarge := func(v *visit) bool { return v.customer == "large" }
 	throw := func(v *visit) { v.thrown = "TypeError" }
 	refuse := func(v *visit) { v.failQuery("connection refused") }
+	timeOut := func(v *visit) { refuse(v); v.wait(5 * time.Second) }
+	isOf := func(operation string) func(*visit) bool {
+		return func(v *visit) bool { return v.operation == operation }
+	}
 	outage, bug := every(3, refuse), every(3, throw)
 	slower := func(v *visit) { v.took *= 4 }
 	leak := func(v *visit) { v.took += time.Duration(float64(v.took) * v.at.Minutes() / 60) }
@@ -55,6 +59,9 @@ func TestWhatIsEvidence(t *testing.T) {
 		"it began before":            {changes: []change{{-3 * m, ever, outage}}, at: 8 * m, want: Unknown, says: "began before the version"},
 		"it began with the version":  {changes: []change{{0, ever, outage}}, at: 8 * m, want: Fail},
 		"it hits another service":    {isShared: true, changes: []change{{0, ever, outage}}, at: 8 * m, want: Unknown, says: "other services have it too"},
+		"its calls time out":         {isShared: true, changes: []change{{0, ever, every(3, timeOut)}}, at: 8 * m, want: Unknown, says: "other services have it too"},
+		"it is too early to tell":    {isShared: true, changes: []change{{0, ever, only(isNew, every(7, refuse))}}, at: 3 * m, want: Unknown, says: "other services may have it too"},
+		"a bad query, later":         {isShared: true, changes: []change{{0, ever, only(isNew, every(7, refuse))}}, at: 8 * m, want: Fail},
 		"it has ended by itself":     {changes: []change{{0, 5 * m, outage}}, at: 15 * m, want: Pass, says: "ended by itself"},
 		"a bad query":                {isShared: true, changes: []change{{0, ever, only(isNew, outage)}}, at: 8 * m, want: Fail},
 		"a bug beside an outage":     {changes: []change{{0, ever, every(7, throw)}, {8 * m, ever, outage}}, at: 15 * m, want: Fail},
@@ -70,6 +77,13 @@ func TestWhatIsEvidence(t *testing.T) {
 		"one customer":               {changes: []change{{0, ever, only(isLarge, throw)}}, at: 8 * m, want: Unknown, says: "only one customer"},
 		"a bug beside one customer":  {changes: []change{{0, ever, only(isLarge, throw)}, {0, ever, every(7, throw)}}, at: 8 * m, want: Fail},
 
+		"a bug in another operation than one customer's": {changes: []change{
+			{-ever, ever, only(isOf("GET /cart"), every(5, func(v *visit) { v.thrown = "UsualError" }))},
+			{0, ever, only(isOf("GET /cart"), only(isLarge, throw))},
+			{0, ever, only(isOf("POST /pay"), every(23, func(v *visit) { v.thrown = "RangeError" }))},
+		}, at: 30 * m, want: Fail, says: "POST /pay"},
+
+		"a small canary refuses all calls":       {manner: "small canary", changes: []change{{3 * m, ever, only(isNew, func(v *visit) { v.code = 401 })}}, at: 15 * m, want: Fail},
 		"a canary alone fails long afterwards":   {manner: "canary", changes: []change{{25 * m, ever, only(isNew, bug)}}, at: 30 * m, want: Fail},
 		"a canary alone fails one customer":      {manner: "canary", changes: []change{{0, ever, only(isNew, only(isLarge, throw))}}, at: 15 * m, want: Fail},
 		"a failing customer sticks to a canary":  {manner: "canary", changes: []change{{0, ever, stuck}, {0, ever, only(isLarge, throw)}}, at: 15 * m, want: Unknown, says: "only one customer"},

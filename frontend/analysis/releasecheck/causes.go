@@ -128,7 +128,13 @@ func (h *history) comesOnTop(areRefused bool) bool {
 	expected := ratio * earlier.Calls
 	margin := max(ruledOutAt*math.Sqrt(expected*(1+ratio)), trafficDrift*expected)
 	added := during.Calls - expected
-	return added > max(margin, t.Bad/2) || areRefused && h.later >= t.Doubtful() && t.Bad-added <= margin
+	// All calls of a small canary fit into the margin, so it must also keep its share of the good calls.
+	good := func(c course.Course) float64 { return c.Sum().Calls - c.Sum().Bad }
+	first := min(max(from, h.version.First()), t.From)
+	share := good(h.version[first:t.From]) / max(good(h.both[first:t.From]), 1)
+	lost := share*good(h.both[t.From:t.To]) - good(h.version[t.From:t.To])
+	goOn := t.Bad-added <= margin && (lost < t.Bad/2 || !h.isWorseBeside())
+	return added > max(margin, t.Bad/2) || areRefused && h.later >= t.Doubtful() && goOn
 }
 
 // isCall returns the condition for the calls that the service makes. A wait for its own pool is none.
@@ -202,31 +208,53 @@ func (all *traits) addCalls(request spans.Span, calls []spans.Span) {
 	all.longest = append(all.longest, longest)
 }
 
-// failsAlone reports whether no dependency whose calls from the service fail more since a period began also fails more
-// calls of others.
-func (c *check) failsAlone(ctx context.Context, p period) (bool, error) {
-	step := min(p.to-p.from, longest, p.from)
-	edges, err := c.q.Rollups(ctx, c.tenant, &rollups.Request{Subject: rollups.Edges, From: p.from - step, To: p.from + step, Step: uint32(step),
+// findOutage returns why a dependency that fails the service since some minute may fail others too. It returns "" if no
+// such dependency has other callers, or if they do convincingly better.
+func (c *check) findOutage(ctx context.Context, since rollups.Minute) (why string, err error) {
+	since = max(since, c.now.measured.from)
+	calm := period{c.now.began - min(c.now.began, longest), c.now.began}
+	during := period{since, min(since+longest, c.end())}
+	edges, err := c.q.Rollups(ctx, c.tenant, &rollups.Request{Subject: rollups.Edges, From: calm.from, To: during.to, Step: 1,
 		By: rollups.ByClient | rollups.ByServer | rollups.ByEnvironment, HTTPErrors: true})
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	c.addCompleteness(&edges.Completeness)
-	own, others := map[rollups.Node]bool{}, map[rollups.Node]bool{}
+	isOwn := func(n rollups.Node) bool {
+		return n.Name == c.Service.Name || slices.Contains(c.profile.Sidecars, n.Name)
+	}
+	// others has only the failures beyond the usual ones.
+	own, others, hitsOthers := map[rollups.Node]course.Count{}, map[rollups.Node]course.Count{}, map[rollups.Node]bool{}
 	for _, e := range edges.Series {
-		var counts [2]course.Count
-		for _, point := range e.Points {
-			n := &counts[(point.Minute+step-p.from)/step]
-			n.Calls, n.Bad = point.Stored()
-		}
+		before, now := calm.failuresOf(e.Points, c.before.skipped), during.failuresOf(e.Points, c.now.skipped)
 		switch {
-		case !isMuchWorse(counts[1], counts[0]), c.place.environments != nil && !slices.Contains(c.place.environments, e.Environment):
-		case e.Client.Name == c.Service.Name || slices.Contains(c.profile.Sidecars, e.Client.Name):
-			own[e.Server] = e.Server.Name != c.Service.Name && !slices.Contains(c.profile.Sidecars, e.Server.Name)
-		default:
-			others[e.Server] = true
+		case isOwn(e.Server), c.place.environments != nil && !slices.Contains(c.place.environments, e.Environment):
+		case !isOwn(e.Client):
+			hitsOthers[e.Server] = hitsOthers[e.Server] || isMuchWorse(now, before)
+			now.Bad -= before.Share() * now.Calls
+			others[e.Server] = others[e.Server].Plus(now)
+		case isMuchWorse(now, before):
+			own[e.Server] = own[e.Server].Plus(now)
 		}
 	}
-	maps.DeleteFunc(others, func(dependency rollups.Node, _ bool) bool { return !own[dependency] })
-	return len(others) == 0, nil
+	for dependency, calls := range own {
+		if hitsOthers[dependency] {
+			return "other services have it too", nil
+		}
+		if others[dependency].Calls > 0 && calls.Over(others[dependency]) < convincing {
+			why = "other services may have it too"
+		}
+	}
+	return why, nil
+}
+
+// failuresOf counts the stored calls of a period, outside some minutes.
+func (p period) failuresOf(points []rollups.Point, skipped minutes) (all course.Count) {
+	for _, point := range points {
+		if p.from <= point.Minute && point.Minute < p.to && !skipped[point.Minute] {
+			calls, failed := point.Stored()
+			all = all.Plus(course.Count{Calls: calls, Bad: failed})
+		}
+	}
+	return all
 }

@@ -116,6 +116,8 @@ func (l *live) shareOut(step time.Duration) {
 			share = float64(v.at) / float64(step)
 		case l.manner == "canary", l.manner == "promoted canary" && v.at < 5*step:
 			share = .25
+		case l.manner == "small canary":
+			share = .1
 		}
 		v.version = "1"
 		if l.rng.Float64() < share {

@@ -193,6 +193,8 @@ type check struct {
 	from   rollups.Minute
 	// isUnsettled is set if the baseline includes incidents, because it has little else.
 	isUnsettled bool
+	// hasOutage is set once failures are excused that arise in a dependency, and go on.
+	hasOutage bool
 	// strays has the operations whose calls are left out if they are refused as mistakes.
 	strays []string
 	// unplaced has the calls of all environments by minute, if the place leaves out the proxies that name none.
