@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
 )
 
 // Missing spans are not harm. But a stuck consumer, or a lockout before an entry, leaves no span that could show any. So
@@ -135,9 +136,9 @@ func (a absence) expected(from int) (rate, weight float64) {
 	for i := max(end-recentMinutes, 0); i < end; i++ {
 		recent.Add(&a.Minutes[i].Sample, 1)
 	}
-	justBefore := mean(counts[:thinMinutes])
+	justBefore := tally.Mean(counts[:thinMinutes])
 	slices.Sort(counts)
-	return min(justBefore, mean(counts[:len(counts)/3])), recent.Weight()
+	return min(justBefore, tally.Mean(counts[:len(counts)/3])), recent.Weight()
 }
 
 // missedProbes returns the condition if the regular probes of a service have stopped with its requests.
@@ -210,7 +211,7 @@ func (a absence) missedRuns(silent, now int) *Condition {
 	if !isRegular || now-silent < minFailedRuns*intervals[high] {
 		return nil
 	}
-	return &Condition{Since: a.minute(silent - 1 + period), Usual: Baseline{Rate: mean(runs) / float64(period)}}
+	return &Condition{Since: a.minute(silent - 1 + period), Usual: Baseline{Rate: tally.Mean(runs) / float64(period)}}
 }
 
 // isLow reports whether a minute still lacks the requests of a condition.
@@ -230,20 +231,13 @@ func (a absence) follow(c *Condition, now int) {
 		c.Critical = c.Critical || a.Type == Service && a.sum(now-busyMinutes, now, requests) == 0
 	case !c.Recovering:
 		c.Recovering = a.minute(now-1) > c.Last
-	default:
-		a.followRecovery(c, now)
+	default: // it can fire again during its hold
+		if again := a.fire(max(a.index(c.Last)+1, 0), now); again != nil {
+			c.Returned = again.Since
+			c.Critical = c.Critical || again.Critical
+			c.noteHarm(again.Since, a.minute(now-1))
+		}
 	}
-}
-
-// followRecovery lets a condition fire again during its hold.
-func (a absence) followRecovery(c *Condition, now int) {
-	again := a.fire(max(a.index(c.Last)+1, 0), now)
-	if again == nil {
-		return
-	}
-	c.Returned = again.Since
-	c.Critical = c.Critical || again.Critical
-	c.noteHarm(again.Since, a.minute(now-1))
 }
 
 func (a absence) isClear(c *Condition, now int) bool {

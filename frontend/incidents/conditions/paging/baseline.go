@@ -72,20 +72,15 @@ func (h *harmRule) baselineOf(minutes []int) *Baseline {
 		}
 	}
 	usual := &Baseline{Stored: all.StoredCalls}
-	harmed := all.Errors
-	loss := all.Errors
-	switch {
-	case h.signal == Refused:
-		harmed = all.Refused
-		loss = all.Refused
-	case h.signal == Slow && all.Durations.Count() < minBaseline*all.Weight():
-		return nil
-	case h.signal == Slow:
+	if h.signal == Slow {
+		if all.Durations.Count() < minBaseline*all.Weight() {
+			return nil
+		}
 		usual.Median = quantile(&all.Durations, 0.5)
 		usual.P95 = quantile(&all.Durations, 0.95)
 		usual.SlowAbove = max(quantile(&all.Durations, 0.9), 2*usual.Median)
-		harmed, loss = slowRequests(&all.Durations, usual)
 	}
+	harmed, loss := h.harmedOf(&all, usual)
 	usual.Harmed = harmed / all.Calls
 	usual.Loss = loss / all.Calls
 	return usual

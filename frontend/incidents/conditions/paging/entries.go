@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
 	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -26,12 +27,7 @@ const (
 // steps has a count for each step of the survey.
 type steps []float64
 
-func (s steps) sum(from, to int) (total float64) {
-	for _, n := range s[min(from, len(s)):min(to, len(s))] {
-		total += n
-	}
-	return total
-}
+func (s steps) sum(from, to int) float64 { return tally.Total(s[min(from, len(s)):min(to, len(s))]) }
 
 // service is what the survey shows of a service.
 type service struct {
@@ -193,8 +189,8 @@ type shares struct {
 }
 
 func (s *survey) sharesOf(sv *service) shares {
-	first := slices.IndexFunc(sv.served, func(n float64) bool { return n > 0 })
-	if first < 0 {
+	first := tally.FirstPositive(sv.served)
+	if first == len(sv.served) {
 		return shares{}
 	}
 	end := max(first+1, s.steps-min(hour/surveyStep, (s.steps-first+1)/2))

@@ -1,17 +1,14 @@
 package paging
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend/analysis/request"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
-	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
@@ -178,8 +175,8 @@ func messageOf(s *spans.Span) (id string) {
 	return id
 }
 
-// customer is a value of an attribute.
-type customer struct{ attribute, value string }
+// customer is an attribute and its value.
+type customer string
 
 // withoutCustomer scales the requests of one customer down to its usual share. So a regular customer who fails still
 // fires, even if it retries. If it keeps its good requests, all of its harm is to added ones. It returns nil if no customer
@@ -192,17 +189,20 @@ func (h *harmCheck) withoutCustomer(ctx context.Context) *discount {
 	}
 	before := h.entry.index(h.condition.Since) - 1
 	compared := h.condition.Key
-	if h.entry.sum(before-recentMinutes, before, storedRequests) < minBaseline { // a script may call what is seldom called
+	storedBefore := h.entry.sum(before-recentMinutes, before, storedRequests)
+	if storedBefore < minBaseline { // a script may call what is seldom called
 		compared = Key{Type: Service, Service: compared.Service, Namespace: compared.Namespace}
 	}
-	usual := h.sharesOfRequests(ctx, compared, before-recentMinutes, before)
-	now := h.sharesOfRequests(ctx, compared, h.from, h.to)
+	stored := h.entry.sum(h.from, h.to, storedRequests)
+	usual := h.sharesOfRequests(ctx, h.requestsOf(compared, ""), before-recentMinutes, before, storedBefore)
+	now := h.sharesOfRequests(ctx, h.requestsOf(compared, ""), h.from, h.to, stored)
 	if len(usual) == 0 || len(now) == 0 {
 		return nil
 	}
-	unharmed := h.sharesOfUnharmed(ctx, compared)
+	storedUnharmed := max((1-h.during.Harmed/h.during.Requests)*stored, 1)
+	unharmed := h.sharesOfRequests(ctx, h.requestsOf(compared, "!("+h.harmedBy(h.condition)+")"), h.from, h.to, storedUnharmed)
 	var best *discount
-	for _, c := range slices.SortedFunc(maps.Keys(ofHarm), func(a, b customer) int { return cmp.Compare(a.attribute+a.value, b.attribute+b.value) }) {
+	for _, c := range slices.Sorted(maps.Keys(ofHarm)) {
 		share := min(now[c], 1-1.0/sampledTraces) // the others may be too few for the sample
 		if share <= 2*usual[c] || othersFareAlike(ofHarm[c], share) {
 			continue
@@ -231,36 +231,24 @@ func othersFareAlike(ofHarm, ofRequests float64) bool {
 // odds returns the requests of a customer with some share, for each request of the others.
 func odds(share float64) float64 { return share / max(1-share, 1.0/sampledTraces) }
 
-func (h *harmCheck) sharesOfRequests(ctx context.Context, of Key, from, to int) map[customer]float64 {
-	sample, _ := h.sample(ctx, h.requestsOf(of, ""), h.within(from, to), sampledTraces, h.entry.sum(from, to, storedRequests))
+// sharesOfRequests is sharesIn for a sample of the requests that match a query. stored is their number.
+func (h *harmCheck) sharesOfRequests(ctx context.Context, query string, from, to int, stored float64) map[customer]float64 {
+	sample, _ := h.sample(ctx, query, h.within(from, to), sampledTraces, stored)
 	return h.sharesIn(ctx, sample, from, to)
-}
-
-func (h *harmCheck) sharesOfUnharmed(ctx context.Context, of Key) map[customer]float64 {
-	stored := (1 - h.during.Harmed/h.during.Requests) * h.entry.sum(h.from, h.to, storedRequests)
-	sample, _ := h.sample(ctx, h.requestsOf(of, "!("+h.harmedBy(h.condition)+")"), h.within(h.from, h.to), sampledTraces, max(stored, 1))
-	return h.sharesIn(ctx, sample, h.from, h.to)
 }
 
 // sharesIn returns the share that each customer has of some traces. Any span of a trace may name it. The result is
 // empty if they cannot be read.
 func (h *harmCheck) sharesIn(ctx context.Context, sample []traceql.TraceMatch, from, to int) map[customer]float64 {
 	keys := semconv.Fact(h.Settings.Customers)
-	var named []string
-	for _, key := range keys {
-		named = append(named, "span."+semconv.Quoted(key)+" != nil")
-	}
-	if len(named) == 0 {
+	if len(keys) == 0 {
 		return nil
 	}
-	traces, _ := h.spansIn(ctx, idsOf(sample), h.around(from, to), traffic.Or(named...), semconv.Fields(keys), spansOfTrace)
+	traces, _ := h.spansIn(ctx, idsOf(sample), h.around(from, to), spans.AnyCustomer(keys), semconv.Fields(keys), spansOfTrace)
 	shares := map[customer]float64{}
 	for _, all := range traces {
-		for _, key := range keys {
-			if at := slices.IndexFunc(all, func(s spans.Span) bool { return s.AsText(key) != "" }); at >= 0 {
-				// Instrumentations record a header as an array of one.
-				shares[customer{key, strings.Trim(all[at].AsText(key), `[]"`)}] += 1 / float64(len(sample))
-			}
+		for _, c := range spans.CustomersIn(all, keys) {
+			shares[customer(c.Attribute+"="+c.Name)] += 1 / float64(len(sample))
 		}
 	}
 	return shares

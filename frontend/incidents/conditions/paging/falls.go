@@ -2,8 +2,8 @@ package paging
 
 import (
 	"math"
-	"slices"
 
+	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -73,8 +73,8 @@ func (e *Entry) usualRequests(from, to int) (usual, variance float64) {
 		counts = append(counts, e.Minutes[i].Calls)
 		swings = append(swings, math.Abs(e.Minutes[i].Calls-e.Minutes[i-1].Calls))
 	}
-	usual = min(typical(counts), mean(counts[max(len(counts)-comparedMinutes, 0):]))
-	swing := slices.Sorted(slices.Values(swings))[len(swings)/2] // about one standard deviation
+	usual = min(typical(counts), tally.Mean(counts[max(len(counts)-comparedMinutes, 0):]))
+	swing := median(swings) // about one standard deviation
 	return usual, max(usual*e.weight(from, to), swing*swing, 1)
 }
 
@@ -94,7 +94,7 @@ func (e *Entry) usualSeconds(before int) float64 {
 	if len(means) == 0 {
 		return math.NaN()
 	}
-	return slices.Sorted(slices.Values(means))[len(means)/2]
+	return median(means)
 }
 
 // settled returns the first minute whose requests may still be at work, if they take as long as before another minute.

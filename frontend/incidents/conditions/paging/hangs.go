@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/significance"
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
 	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -359,8 +360,8 @@ func (h *hangCheck) losesSingleSpans(ctx context.Context) (bool, error) {
 	var expected, lacking float64
 	for operation, counts := range children[1] {
 		if usual := children[0][operation]; len(usual) > 0 {
-			expected += mean(usual) * float64(len(counts))
-			lacking += (mean(usual) - mean(counts)) * float64(len(counts))
+			expected += tally.Mean(usual) * float64(len(counts))
+			lacking += (tally.Mean(usual) - tally.Mean(counts)) * float64(len(counts))
 		}
 	}
 	return lacking > expected*h.fall.Share/orphanFactor, nil
@@ -426,8 +427,8 @@ func (h *hangCheck) silentCallee(ctx context.Context, caller rollups.Node, lacki
 		for i := range traces {
 			offsets = append(offsets, float64(spans.In(&traces[i])[0].Start-traces[i].Start))
 		}
-		if len(offsets) > 0 && mean(offsets) < soonest {
-			soonest = mean(offsets)
+		if len(offsets) > 0 && tally.Mean(offsets) < soonest {
+			soonest = tally.Mean(offsets)
 			first = n
 		}
 	}

@@ -1,11 +1,13 @@
 package paging
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/significance"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
 )
 
 // This file has the rules for failed, refused and slow requests. A plain burn rate would page for one bad burst, so the
@@ -49,17 +51,15 @@ const (
 )
 
 func (h *harmRule) rows() []row {
-	rows := []row{
-		outageRow:   {window: 2, bad: 2, share: 0.3},
-		lastingRow:  {window: 10, bad: 3, share: LastingShare},
-		slowBurnRow: {window: hour, bad: 10, share: h.SlowBurn},
+	var least float64
+	if h.signal == Refused {
+		least = minRefusedShare
 	}
-	for i := range rows {
-		if h.signal == Refused {
-			rows[i].share = max(rows[i].share, minRefusedShare)
-		}
+	return []row{
+		outageRow:   {window: 2, bad: 2, share: max(0.3, least)},
+		lastingRow:  {window: 10, bad: 3, share: max(LastingShare, least)},
+		slowBurnRow: {window: hour, bad: 10, share: max(h.SlowBurn, least)},
 	}
-	return rows
 }
 
 // harm is that of some requests. loss is harmed, except that a slow request counts as a fraction. lost has only those
@@ -89,6 +89,17 @@ type harmRule struct {
 	usualAt int
 }
 
+// harmedOf returns the harmed requests of a minute, and how many lost ones they are worth.
+func (h *harmRule) harmedOf(m *Minute, usual *Baseline) (harmed, loss float64) {
+	switch h.signal {
+	case Refused:
+		return m.Refused, m.Refused
+	case Slow:
+		return slowRequests(&m.Durations, usual)
+	}
+	return m.Errors, m.Errors
+}
+
 // harmIn adds up the minutes [from, to).
 func (h *harmRule) harmIn(from, to int, usual *Baseline) (all harm) {
 	for i := max(from, 0); i < to; i++ {
@@ -96,14 +107,8 @@ func (h *harmRule) harmIn(from, to int, usual *Baseline) (all harm) {
 		if m.Calls == 0 {
 			continue
 		}
-		one := harm{Sample: m.Sample, harmed: m.Errors, loss: m.Errors}
-		switch h.signal {
-		case Refused:
-			one.harmed = m.Refused
-			one.loss = m.Refused
-		case Slow:
-			one.harmed, one.loss = slowRequests(&m.Durations, usual)
-		}
+		one := harm{Sample: m.Sample}
+		one.harmed, one.loss = h.harmedOf(m, usual)
 		if d := h.discount; d != nil && i >= d.from && i < d.to {
 			one.Add(&m.Sample, d.requests-1)
 			one.harmed = min(d.harm*one.harmed, one.Calls)
@@ -179,9 +184,7 @@ func (h *harmRule) fire(restart, now int) *Condition {
 		if c != nil && c.Excuse == "" {
 			return c
 		}
-		if withExcuse == nil {
-			withExcuse = c
-		}
+		withExcuse = cmp.Or(withExcuse, c)
 	}
 	return withExcuse
 }
@@ -279,7 +282,7 @@ func (h *harmRule) mayBeBadLuck(first, now int, usual *Baseline) bool {
 	run := h.harmIn(first, now, usual)
 	sure, _ := h.evidence(&run, usual)
 	earlier := func(count func(*Minute) float64) float64 {
-		return mean(h.lastMinutes(History, h.born, first, calm, count))
+		return tally.Mean(h.lastMinutes(History, h.born, first, calm, count))
 	}
 	failures := earlier(func(m *Minute) float64 { return m.Errors })
 	isExcusable := failures < 2*maxUsualFailures*earlier(requests)
@@ -343,12 +346,14 @@ func (h *harmRule) takesSuccessesAway(first, now int, added float64) bool {
 }
 
 // typical returns the mean of some counts, unless a surge has raised that above their median.
-func typical(counts []float64) float64 {
-	if len(counts) == 0 {
+func typical(counts []float64) float64 { return min(tally.Mean(counts), median(counts)+1) }
+
+// median returns 0 if there are no values.
+func median(values []float64) float64 {
+	if len(values) == 0 {
 		return 0
 	}
-	median := slices.Sorted(slices.Values(counts))[len(counts)/2]
-	return min(mean(counts), median+1)
+	return slices.Sorted(slices.Values(values))[len(values)/2]
 }
 
 // latest returns the last minute, or as many as have enough requests to tell a share.

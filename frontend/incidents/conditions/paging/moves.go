@@ -4,6 +4,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
 )
 
 // This file has the one test for calls that move between environments. Counts cannot tell a rename from a death beside a
@@ -115,7 +117,7 @@ func MoveAt(own []float64, others map[string][]float64, onset, before int) Move 
 type comparison struct{ usualFrom, usualTo, from, to int }
 
 func (c comparison) move(own []float64, others map[string][]float64) (m Move) {
-	rate := mean(own[c.usualFrom:c.usualTo])
+	rate := tally.Mean(own[c.usualFrom:c.usualTo])
 	m.Usual = rate * float64(c.to-c.from)
 	change, chance := c.change(own)
 	m.Lost = -change
@@ -134,7 +136,7 @@ func (c comparison) move(own []float64, others map[string][]float64) (m Move) {
 		if gain > clearSigmas*math.Sqrt(chance) && early > likelySigmas*math.Sqrt(earlyChance) {
 			m.Gained += gain
 			m.gainChance += chance
-			m.gainersCalls += mean(others[name][c.from:c.to]) * float64(c.to-c.from)
+			m.gainersCalls += tally.Mean(others[name][c.from:c.to]) * float64(c.to-c.from)
 		}
 	}
 	return m
@@ -150,5 +152,5 @@ func (c comparison) change(calls []float64) (more, variance float64) {
 		swings += swing * swing / float64(2*(len(usual)-1))
 	}
 	n := float64(c.to - c.from)
-	return n * (mean(calls[c.from:c.to]) - mean(usual)), max(mean(usual), swings) * n * (1 + n/float64(len(usual)))
+	return n * (tally.Mean(calls[c.from:c.to]) - tally.Mean(usual)), max(tally.Mean(usual), swings) * n * (1 + n/float64(len(usual)))
 }

@@ -147,11 +147,7 @@ func (all podCounts) typicalDuring(n rollups.Node) float64 {
 			working = append(working, rates.during)
 		}
 	}
-	if len(working) == 0 {
-		return 0
-	}
-	slices.Sort(working)
-	return working[len(working)/2]
+	return median(working)
 }
 
 // isOfPods reports whether some pods are silent while the others go on as before. If orphans have shown the

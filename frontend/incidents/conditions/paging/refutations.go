@@ -3,7 +3,6 @@ package paging
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -158,17 +157,14 @@ func (r *refutation) hadOtherSources() bool {
 // byNeighbours holds if the callees of a service go on without their parents, or its callers still get their answers.
 func (r *refutation) byNeighbours(ctx context.Context) (Excuse, error) {
 	own := r.condition.node()
-	callers := slices.Collect(maps.Keys(r.survey.service(own).callers))
+	callers := r.survey.service(own).callers
 	var callees []string
 	for n, sv := range r.survey.services {
 		if sv.callers[own] != nil && n != own {
 			callees = append(callees, n.Name)
 		}
 	}
-	services := slices.Clone(callees)
-	for _, n := range callers {
-		services = append(services, n.Name)
-	}
+	services := slices.Concat(callees, r.survey.callersOf(own))
 	if len(services) == 0 {
 		return "", nil
 	}
@@ -181,7 +177,7 @@ func (r *refutation) byNeighbours(ctx context.Context) (Excuse, error) {
 			"to callees": k.Server.Kind == rollups.Service && slices.Contains(callees, k.Server.Name),
 			"from it":    k.Server.Kind == rollups.Service && k.Client == own,
 			"to it":      k.Server == own && k.Client.Kind == rollups.Service,
-			"by callers": slices.Contains(callers, k.Client),
+			"by callers": callers[k.Client] != nil,
 		} {
 			if is {
 				names = append(names, name)

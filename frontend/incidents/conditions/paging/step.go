@@ -299,10 +299,3 @@ func (r *replay) addFigures(c *Condition) {
 		c.Figures = append(c.Figures, r.rule.figure(c, i))
 	}
 }
-
-func mean(counts []float64) (m float64) {
-	for _, n := range counts {
-		m += n / float64(len(counts))
-	}
-	return m
-}

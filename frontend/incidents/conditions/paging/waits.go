@@ -3,7 +3,6 @@ package paging
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"maps"
 	"slices"
 
@@ -201,13 +200,10 @@ func (j *judge) readWaits(ctx context.Context, e *Entry) error {
 
 // linkedTrace returns the trace that a span links to, or else its own.
 func linkedTrace(s *spans.Span, own trace.ID) trace.ID {
-	linked, err := hex.DecodeString(s.AsText("link:traceID"))
-	if err != nil || len(linked) == 0 || len(linked) > len(own) {
-		return own
+	if linked, err := trace.ParseID(s.AsText("link:traceID")); err == nil {
+		return linked
 	}
-	var id trace.ID
-	copy(id[len(id)-len(linked):], linked)
-	return id
+	return own
 }
 
 // readyTime returns since when the message of a span has waited, or 0. A span within that of its delivery names no sender,
