@@ -173,14 +173,14 @@ func (s *viewed) covers(o *viewed) bool {
 // explainsProxies reports whether unplaced proxies only repeat the finding of their application. They may be those of
 // production, so a finding elsewhere never stands for theirs.
 func (s *viewed) explainsProxies(o *viewed) bool {
-	apart := time.UnixMilli(s.Since).Sub(time.UnixMilli(o.Since)).Abs()
+	apart := elapsed(o.Since, s.Since).Abs()
 	isAlike := s.Kind == o.Kind && (s.Service == o.Service || s.Incident == o.Incident)
 	return isAlike && apart <= settlesAfter && affectsProduction(s.Finding)
 }
 
 // explainsEnd reports whether a silence has taken another environment with it.
 func (s *viewed) explainsEnd(o *viewed) bool {
-	apart := time.UnixMilli(s.Since).Sub(time.UnixMilli(o.Since)).Abs()
+	apart := elapsed(o.Since, s.Since).Abs()
 	if apart > findings.EndingTime || !o.view.neighbours[s.view.name] {
 		return false
 	}

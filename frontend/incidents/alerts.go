@@ -112,10 +112,7 @@ func (r *incident) isSent(now time.Time) bool { return r.hasAlert(now) || len(r.
 // the incident falls, so that nobody is paged again.
 func (r *incident) needsAlert(least findings.Severity) bool {
 	rank := rankOf(r.Finding.Severity)
-	if r.isFiring() {
-		return rank >= rankOf(least) && (rank > rankOf(r.alertSeverity()) || r.hasReachedProduction())
-	}
-	return rank >= rankOf(least)
+	return rank >= rankOf(least) && (!r.isFiring() || rank > rankOf(r.alertSeverity()) || r.hasReachedProduction())
 }
 
 // alert returns the latest alert of an incident.

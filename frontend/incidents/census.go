@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
 	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -31,24 +32,12 @@ type census struct {
 // bySteps has a number for each step.
 type bySteps []float64
 
-func (s bySteps) total() (sum float64) {
-	for _, n := range s {
-		sum += n
-	}
-	return sum
-}
+func (s bySteps) total() float64 { return tally.Total(s) }
 
 // first and last return the first and the last step with calls, or -1.
 func (s bySteps) first() int { return slices.IndexFunc(s, func(n float64) bool { return n > 0 }) }
 
-func (s bySteps) last() int {
-	for step, n := range slices.Backward(s) {
-		if n > 0 {
-			return step
-		}
-	}
-	return -1
-}
+func (s bySteps) last() int { return tally.LastPositive(s) }
 
 // wholePeriod is the step for a census with only one.
 const wholePeriod = 0
@@ -161,13 +150,4 @@ func (c *census) hasNewcomer() bool {
 		began[of.service] = first
 	}
 	return false
-}
-
-// environments returns those that have spans in the hours of a period.
-func (d *detector) environments(ctx context.Context, p findings.Period) ([]string, error) {
-	c, err := d.readCensus(ctx, p, rollups.Request{By: rollups.ByService})
-	if err != nil {
-		return nil, err
-	}
-	return c.environments(), nil
 }

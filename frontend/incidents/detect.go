@@ -76,23 +76,11 @@ func (d *detector) detect(ctx context.Context, r findings.Request) (*findings.An
 	if !mayBeCalm(r) || l.all.hasNewcomer() {
 		d.survey(ctx, l)
 	}
-	a, err := d.detectAndLearn(ctx, l, r)
-	if err != nil {
-		return nil, err
-	}
-	if l.surveyErr != nil {
-		a.Lacks.Add(findings.NewLack(findings.LackCheckFailed, "moves and calls between environments were not checked").Because(findings.Reason(ctx, l.surveyErr)))
-	}
-	return a, nil
-}
-
-// detectAndLearn repeats a detection if its findings show more of a layout.
-func (d *detector) detectAndLearn(ctx context.Context, l *layout, r findings.Request) (*findings.Answer, error) {
 	a, err := d.detectIn(ctx, l, r)
 	if err != nil {
 		return nil, err
 	}
-	for range maxRepeats {
+	for range maxRepeats { // its findings may show more of the layout
 		if len(a.Findings) == 0 || !d.learnMore(ctx, l) {
 			break
 		}
@@ -101,6 +89,9 @@ func (d *detector) detectAndLearn(ctx context.Context, l *layout, r findings.Req
 			break
 		}
 		a = better
+	}
+	if l.surveyErr != nil {
+		a.Lacks.Add(findings.NewLack(findings.LackCheckFailed, "moves and calls between environments were not checked").Because(findings.Reason(ctx, l.surveyErr)))
 	}
 	return a, nil
 }

@@ -41,6 +41,5 @@ func (k *Keeper) afterDeletion(last downtime) downtime {
 
 // explains reports whether a finding is about missing calls, and has so far stayed within the downtime.
 func (d downtime) explains(f *findings.Finding, now time.Time) bool {
-	isSurge := f.Kind == findings.Traffic && f.Now > f.Before
-	return missesCalls(f) && !isSurge && f.Since >= d.From && cmp.Or(f.Until, now.UnixMilli()) < d.Until
+	return missesCalls(f) && !isSurge(f) && f.Since >= d.From && cmp.Or(f.Until, now.UnixMilli()) < d.Until
 }

@@ -93,7 +93,7 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 		return nil
 	}
 	remaining, err := k.remainingNames(frontend.AllEnvironments(ctx), id, stripped)
-	known := func(name string) bool { return name == "" || remaining[shortName(name)] }
+	known := remaining.has
 	for _, r := range stripped {
 		r.Recompute = true
 		r.reduce(Deleted)
@@ -103,13 +103,13 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 				*name = ""
 			}
 		}
-		f.OtherEnvironments = slices.DeleteFunc(slices.Clone(f.OtherEnvironments), func(name string) bool { return !known(name) })
+		f.OtherEnvironments = slices.DeleteFunc(slices.Clone(f.OtherEnvironments), remaining.lacks)
 		if f.Place != nil {
 			r.keepSufferers(func(s findings.Sufferer) bool { return known(s.Name) && known(s.Namespace) })
 		}
 		f.ID, f.Title = "", titleOf(f) // the ID is a hash of the names
 		maps.DeleteFunc(r.Namespaces, func(service string, in []string) bool {
-			return !known(service) || slices.ContainsFunc(in, func(name string) bool { return !known(name) })
+			return !known(service) || slices.ContainsFunc(in, remaining.lacks)
 		})
 		maps.DeleteFunc(r.Sidecars, func(name, _ string) bool { return !known(name) })
 		r.eraseConditions(known)
@@ -197,9 +197,9 @@ func (k *Keeper) Purge(ctx context.Context, id tenant.ID, _ *deletion.Record) (d
 func PreviewDeletion(ctx context.Context, store backend.Store, source rollups.Source, r *deletion.Record) ([]string, error) {
 	s, err := load(ctx, duty.NewState(store, r.Tenant, dutyName))
 	if r.DeletesTenant() {
-		marks, reviewsErr := CountReviews(ctx, store, r.Tenant)
+		all, reviewsErr := readReviews(ctx, store, r.Tenant)
 		notes := deletion.CountNote("Past incidents that would be deleted", len(s.Incidents))
-		return append(notes, deletion.CountNote("Reviews of incidents that would be deleted", marks)...), errors.Join(err, reviewsErr)
+		return append(notes, deletion.CountNote("Reviews of incidents that would be deleted", len(all.List))...), errors.Join(err, reviewsErr)
 	}
 	if len(s.Incidents) == 0 {
 		return nil, err

@@ -55,10 +55,11 @@ func missesCalls(f *findings.Finding) bool {
 	return f.Kind == findings.Silent || f.Kind == findings.Lag || f.Kind == findings.Traffic
 }
 
+func isSurge(f *findings.Finding) bool { return f.Kind == findings.Traffic && f.Now > f.Before }
+
 // haveSameKind also holds for kinds that one fault passes through as it lasts.
 func haveSameKind(a, b *findings.Finding) bool {
 	isSlow := func(f *findings.Finding) bool { return f.Kind == findings.Slow || f.Kind == findings.Creep }
-	isSurge := func(f *findings.Finding) bool { return f.Kind == findings.Traffic && f.Now > f.Before }
 	stops := func(f *findings.Finding) bool { return f.Down || missesCalls(f) }
 	return isSurge(a) == isSurge(b) && (a.Kind == b.Kind || isSlow(a) && isSlow(b) || stops(a) && stops(b))
 }

@@ -3,7 +3,6 @@ package incidents
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
-	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -58,12 +56,6 @@ func failuresOf(a *findings.Answer) (failures []error) {
 		}
 	}
 	return failures
-}
-
-// newLimitLog returns the log of the limits that a tenant's rounds reach. That on bytes is reached only now and then.
-func newLimitLog(log *slog.Logger) loglimit.Streak {
-	return loglimit.Streak{Log: log, Level: slog.LevelWarn, RecoverAfter: time.Hour,
-		Failed: "a limit on incidents is reached", Recovered: "no limit on incidents has been reached for an hour"}
 }
 
 // reportLimits counts and logs the limits that a round has reached.

@@ -60,9 +60,7 @@ func (w *worker) pauseUntil(now time.Time, notify bool) (until time.Time, ok boo
 		pause = w.idle / notifyFactor
 	}
 	switch {
-	case len(w.alerts) > 0, w.feed.Busy(), pause < idleAfter/2, pause < w.cfg.HistoryInterval, w.opened > 0 && w.idle < idleWithIncidentAfter:
-		return time.Time{}, false
-	case w.recomputing:
+	case len(w.alerts) > 0, w.feed.Busy(), w.recomputing, pause < idleAfter/2, pause < w.cfg.HistoryInterval, w.opened > 0 && w.idle < idleWithIncidentAfter:
 		return time.Time{}, false
 	case w.idle < dormantAfter || w.opened > 0:
 		until = now.Add(pause)

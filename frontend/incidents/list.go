@@ -73,7 +73,7 @@ func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tena
 	h := &History{Incidents: []Incident{}, Notify: true}
 	for i, id := range tenants.Each() {
 		l := k.o.Limits(id).Findings
-		h.Notify = h.Notify && l.Notify && k.o.Notifier.Notifies(id)
+		h.Notify = h.Notify && k.notifies(id)
 		found, kept, lacks, err := k.list(ctx, k.detector(source, id), q)
 		if err != nil {
 			return nil, err

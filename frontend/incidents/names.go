@@ -25,9 +25,23 @@ var namespaceField = storage.Field{Of: storage.OfResource, Key: semconv.K8sNames
 
 var errIncomplete = errors.New("some spans could not be read")
 
-// remainingNames returns the names that recent spans have, as shortName cuts them. For open incidents it also searches
-// the time before them: a service that is dead has no recent spans, and its alert must keep its name.
-func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, stripped []*incident) (map[string]bool, error) {
+// nameSet has names as shortName cuts them.
+type nameSet map[string]bool
+
+func (s nameSet) add(names ...string) {
+	for _, name := range names {
+		s[shortName(name)] = true
+	}
+}
+
+// has also holds for the empty name, which tells nothing.
+func (s nameSet) has(name string) bool { return name == "" || s[shortName(name)] }
+
+func (s nameSet) lacks(name string) bool { return !s.has(name) }
+
+// remainingNames returns the names that recent spans have. For open incidents it also searches the time before them: a
+// service that is dead has no recent spans, and its alert must keep its name.
+func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, stripped []*incident) (nameSet, error) {
 	now := time.Now()
 	searched := findings.Period{Start: now.Add(-nameRange), End: now}
 	for _, r := range stripped {
@@ -35,7 +49,7 @@ func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, stripped []*i
 			searched.Start = earlier(searched.Start, time.UnixMilli(r.Finding.Since).Add(-dormantAfter)) // a job may run that seldom
 		}
 	}
-	names := map[string]bool{}
+	names := nameSet{}
 	if err := k.addNames(ctx, id, names, searched); err != nil {
 		return nil, err
 	}
@@ -53,9 +67,8 @@ func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, stripped []*i
 			}
 		}
 		for sidecar, service := range r.Sidecars {
-			if names[shortName(sidecar)] { // its name has both
-				names[shortName(service)] = true
-				names[shortName(meshNamespace(sidecar))] = true
+			if names.has(sidecar) { // its name has both
+				names.add(service, meshNamespace(sidecar))
 			}
 		}
 		for _, service := range []string{r.Finding.Service, r.Labels["service"]} { // they differ if the blame has moved
@@ -67,10 +80,9 @@ func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, stripped []*i
 	if err := k.addNamespaces(ctx, id, names, services, findings.Period{Start: now.Add(-namespaceRange), End: now}); err != nil {
 		return nil, err
 	}
-	isMissing := func(name string) bool { return name != "" && !names[shortName(name)] }
 	for _, r := range stripped {
 		service := r.Finding.Service
-		if !r.isOpen() || !names[service] || !slices.ContainsFunc(r.Namespaces[service], isMissing) {
+		if !r.isOpen() || !names[service] || !slices.ContainsFunc(r.Namespaces[service], names.lacks) {
 			continue
 		}
 		since := time.UnixMilli(r.Finding.Since)
@@ -83,7 +95,7 @@ func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, stripped []*i
 }
 
 // addNames adds the services, operations and dependencies of the spans in the hours of a period.
-func (k *Keeper) addNames(ctx context.Context, id tenant.ID, names map[string]bool, p findings.Period) error {
+func (k *Keeper) addNames(ctx context.Context, id tenant.ID, names nameSet, p findings.Period) error {
 	from := hourOf(rollups.Of(p.Start)) + 60 // whole hours are cheapest
 	to := hourOf(rollups.Of(p.End)) + 60
 	for subject, by := range map[rollups.Subject]rollups.Fields{
@@ -94,41 +106,37 @@ func (k *Keeper) addNames(ctx context.Context, id tenant.ID, names map[string]bo
 		if err != nil {
 			return err
 		}
-		for i := range a.Series {
-			for _, name := range []string{a.Series[i].Service, a.Series[i].Namespace, a.Series[i].Operation, a.Series[i].Server.Name} {
-				names[shortName(name)] = true
-			}
+		for _, s := range a.Series {
+			names.add(s.Service, s.Namespace, s.Operation, s.Server.Name)
 		}
 	}
 	return nil
 }
 
 // addEnvironments adds those that have spans in a period, or since the first of some incidents.
-func (k *Keeper) addEnvironments(ctx context.Context, id tenant.ID, names map[string]bool, stripped []*incident, p findings.Period) error {
+func (k *Keeper) addEnvironments(ctx context.Context, id tenant.ID, names nameSet, stripped []*incident, p findings.Period) error {
 	if !slices.ContainsFunc(stripped, func(r *incident) bool { return alertEnvironment(r.Finding) != "" }) {
 		return nil
 	}
 	for _, r := range stripped {
 		p.Start = earlier(p.Start, time.UnixMilli(r.Since))
 	}
-	environments, err := (&detector{q: k.o.Querier, id: id}).environments(ctx, p)
-	for _, name := range environments {
-		names[shortName(name)] = true
+	c, err := (&detector{q: k.o.Querier, id: id}).readCensus(ctx, p, rollups.Request{By: rollups.ByService})
+	if err == nil {
+		names.add(c.environments()...)
 	}
 	return err
 }
 
 // addNamespaces adds those that the readable spans of some services have in a period. A deletion must not wait for a
 // damaged block.
-func (k *Keeper) addNamespaces(ctx context.Context, id tenant.ID, names map[string]bool, services []string, p findings.Period) error {
+func (k *Keeper) addNamespaces(ctx context.Context, id tenant.ID, names nameSet, services []string, p findings.Period) error {
 	namespaces, err := k.namespacesOf(ctx, id, services, p.Start, p.End)
 	if err != nil && !errors.Is(err, errIncomplete) {
 		return err
 	}
 	for _, in := range namespaces {
-		for _, name := range in {
-			names[shortName(name)] = true
-		}
+		names.add(in...)
 	}
 	return nil
 }

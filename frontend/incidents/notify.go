@@ -170,12 +170,7 @@ func (w *worker) withdrawn(current []Alert, now time.Time) (resolved []Alert) {
 			resolved = append(resolved, formsLeft(old, current[at], now)...)
 			continue
 		}
-		old.EndsAt = now
-		old.Annotations = map[string]string{
-			"summary":                   "The data of this alert is gone from Clew. If the problem goes on, another alert says so",
-			receivers.OutcomeAnnotation: string(Withdrawn),
-		}
-		resolved = append(resolved, old)
+		resolved = append(resolved, withdraw(old, now, "The data of this alert is gone from Clew. If the problem goes on, another alert says so"))
 	}
 	return resolved
 }
@@ -188,13 +183,15 @@ func formsLeft(old, current Alert, now time.Time) (resolved []Alert) {
 		if maps.Equal(form.Labels, old.Labels) || slices.ContainsFunc(kept, isKept) {
 			continue
 		}
-		resolved = append(resolved, Alert{
-			ID: old.ID, Labels: form.Labels, StartsAt: old.StartsAt, EndsAt: now, GeneratorURL: old.GeneratorURL, Verbatim: old.Verbatim,
-			Annotations: map[string]string{
-				"summary":                   "The incident no longer lists this service. If its problem goes on, another alert says so",
-				receivers.OutcomeAnnotation: string(Withdrawn),
-			},
-		})
+		left := Alert{ID: old.ID, Labels: form.Labels, StartsAt: old.StartsAt, GeneratorURL: old.GeneratorURL, Verbatim: old.Verbatim}
+		resolved = append(resolved, withdraw(left, now, "The incident no longer lists this service. If its problem goes on, another alert says so"))
 	}
 	return resolved
+}
+
+// withdraw returns the end of an alert whose problem may go on.
+func withdraw(a Alert, now time.Time, summary string) Alert {
+	a.EndsAt = now
+	a.Annotations = map[string]string{"summary": summary, receivers.OutcomeAnnotation: string(Withdrawn)}
+	return a
 }

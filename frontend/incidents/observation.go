@@ -73,12 +73,10 @@ func (o *observation) namespacesOf(service string, f *findings.Finding, earlier 
 }
 
 // services returns the services that some findings name, and their sidecars, in order.
-func services(found []*findings.Finding) []string {
-	all := map[string]bool{}
+func services(found []*findings.Finding) (all []string) {
 	for _, f := range found {
-		for _, name := range slices.AppendSeq(slices.Concat(servicesOf(f), f.Affected.Named()), maps.Keys(f.Sidecars)) {
-			all[name] = true
-		}
+		all = slices.AppendSeq(slices.Concat(all, servicesOf(f), f.Affected.Named()), maps.Keys(f.Sidecars))
 	}
-	return slices.Sorted(maps.Keys(all))
+	slices.Sort(all)
+	return slices.Compact(all)
 }

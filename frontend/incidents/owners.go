@@ -118,14 +118,12 @@ func (r *incident) hasOwnerFrom(p findings.Period) bool {
 
 // addOwnerNames adds the values of owners that remaining spans have: those of the last hour, and for an open incident
 // those from which it has read them.
-func (k *Keeper) addOwnerNames(ctx context.Context, id tenant.ID, names map[string]bool, stripped []*incident) error {
+func (k *Keeper) addOwnerNames(ctx context.Context, id tenant.ID, names nameSet, stripped []*incident) error {
 	add := func(services []string, key string, from, to rollups.Minute) error {
 		series, err := k.readAttributes(ctx, id, services, []string{key}, from, to)
 		for _, s := range series {
-			names[shortName(s.Service)] = true
-			for _, name := range namesIn(key, s.AttributeValues()[0]) {
-				names[shortName(name)] = true
-			}
+			names.add(s.Service)
+			names.add(namesIn(key, s.AttributeValues()[0])...)
 		}
 		return err
 	}
@@ -190,7 +188,6 @@ func (k *Keeper) Labelled(ctx context.Context, tenants tenant.ID, start, end tim
 		lacks.Add(more...)
 		for _, r := range found {
 			labels := k.withTenant(id, r.withOwner(r.labels()))
-			labels[receivers.SeverityLabel] = string(r.Finding.Severity)
 			for _, form := range (&receivers.Details{Labels: labels, Affected: r.affected()}).Forms() {
 				all = append(all, Labelled{Labels: form.Labels, Since: r.Since, Until: cmp.Or(r.Until, r.Finding.Until)})
 			}

@@ -2,7 +2,6 @@ package incidents
 
 import (
 	"cmp"
-	"encoding/json"
 	"maps"
 	"slices"
 	"time"
@@ -199,11 +198,6 @@ func servicesOf(f *findings.Finding) []string {
 		}
 	}
 	return names
-}
-
-func (r *incident) bytesOfConditions() int {
-	data, _ := json.Marshal([]any{r.Conditions, r.Minor}) // that of the state reports errors
-	return len(data)
 }
 
 func (r *incident) sharesCondition(f *findings.Finding) bool {

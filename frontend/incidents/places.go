@@ -8,7 +8,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify/receivers"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -125,24 +124,14 @@ func (r *incident) restrictPlace(hidden func(service string) bool) bool {
 
 // addPlaces adds the nodes, zones and namespaces that the services of a place's incident had as it began. A dead node has
 // no later spans.
-func (k *Keeper) addPlaces(ctx context.Context, id tenant.ID, names map[string]bool, r *incident) error {
+func (k *Keeper) addPlaces(ctx context.Context, id tenant.ID, names nameSet, r *incident) error {
 	since := time.UnixMilli(r.Finding.Since)
-	from := rollups.Of(since.Add(-traceReach))
-	to := rollups.Of(since.Add(traceReach))
-	request := &rollups.Request{From: from, To: to, Step: uint32(to - from), Services: r.Finding.Services()}
-	for _, key := range []string{semconv.K8sNode, semconv.CloudZone, semconv.K8sNamespace} {
-		request.Attributes = append(request.Attributes, storage.Field{Of: storage.OfResource, Key: key})
-	}
-	a, err := k.o.Querier.Rollups(ctx, id, request)
-	if err != nil {
-		return err
-	}
-	for i := range a.Series {
-		for k, value := range a.Series[i].AttributeValues() {
-			for _, name := range namesIn(request.Attributes[k].Key, value) {
-				names[shortName(name)] = true
-			}
+	keys := []string{semconv.K8sNode, semconv.CloudZone, semconv.K8sNamespace}
+	series, err := k.readAttributes(ctx, id, r.Finding.Services(), keys, rollups.Of(since.Add(-traceReach)), rollups.Of(since.Add(traceReach)))
+	for _, s := range series {
+		for i, value := range s.AttributeValues() {
+			names.add(namesIn(keys[i], value)...)
 		}
 	}
-	return nil
+	return err
 }

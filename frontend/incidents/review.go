@@ -96,11 +96,10 @@ func (all reviews) latest(f *findings.Finding) *storedReview {
 
 // of returns the review that holds for a finding, or nil.
 func (all reviews) of(f *findings.Finding) *Review {
-	r := all.latest(f)
-	if r == nil || r.lapsesFor(f) {
-		return nil
+	if r := all.latest(f); r != nil && !r.lapsesFor(f) {
+		return &r.Review
 	}
-	return &r.Review
+	return nil
 }
 
 func reviewsDocument(id tenant.ID) document.Doc[reviews] {
@@ -251,33 +250,25 @@ func (w *worker) applyReviews(ctx context.Context, s *state) {
 		}
 		r.Dismissed = review != nil && review.Status == Dismissed
 	}
-	if err := w.removeReviews(ctx, lapsed); err != nil {
+	if len(lapsed) == 0 {
+		return
+	}
+	// They would otherwise hold again whenever the severity falls, and each rise would page anew.
+	if err := removeReviews(ctx, w.o.Store, w.id, func(r storedReview) bool { return slices.Contains(lapsed, r) }); err != nil {
 		w.log.Warn("cannot remove the reviews of incidents that have become worse", "err", err)
 	}
 }
 
-// removeReviews removes dismissals that have lapsed. They would otherwise hold again whenever the severity falls, and
-// each rise would page anew.
-func (w *worker) removeReviews(ctx context.Context, lapsed []storedReview) error {
-	if len(lapsed) == 0 {
-		return nil
-	}
-	_, err := reviewsDocument(w.id).Update(ctx, w.o.Store, func(all reviews) (reviews, bool, error) {
+func removeReviews(ctx context.Context, store backend.Store, id tenant.ID, isUnwanted func(storedReview) bool) error {
+	_, err := reviewsDocument(id).Update(ctx, store, func(all reviews) (reviews, bool, error) {
 		before := len(all.List)
-		all.List = slices.DeleteFunc(all.List, func(r storedReview) bool { return slices.Contains(lapsed, r) })
+		all.List = slices.DeleteFunc(all.List, isUnwanted)
 		return all, len(all.List) < before, nil
 	})
 	return err
 }
 
-// CountReviews returns the number of a tenant's reviews.
-func CountReviews(ctx context.Context, store backend.Store, id tenant.ID) (int, error) {
-	all, err := readReviews(ctx, store, id)
-	return len(all.List), err
-}
-
 // DeleteReviews removes all reviews of a tenant.
 func DeleteReviews(ctx context.Context, store backend.Store, id tenant.ID) error {
-	_, err := reviewsDocument(id).Update(ctx, store, func(all reviews) (reviews, bool, error) { return reviews{}, len(all.List) > 0, nil })
-	return err
+	return removeReviews(ctx, store, id, func(storedReview) bool { return true })
 }

@@ -168,8 +168,8 @@ func TestStoredReviews(t *testing.T) {
 		}
 		l.finds(outage("pay"), outage("cart"))
 		l.mark("cart", Acknowledged)
-		if n, _ := CountReviews(t.Context(), l.store, acme); n != maxReviews || l.incidentOf("pay").Review != nil {
-			t.Errorf("%d reviews, and the oldest should be gone", n)
+		if all, _ := readReviews(t.Context(), l.store, acme); len(all.List) != maxReviews || l.incidentOf("pay").Review != nil {
+			t.Errorf("%d reviews, and the oldest should be gone", len(all.List))
 		}
 		if err := DeleteReviews(t.Context(), l.store, acme); err != nil || l.incidentOf("cart").Review != nil {
 			t.Errorf("a review has outlasted the tenant: %v", err)

@@ -89,12 +89,7 @@ func (s sidecars) isUnplaced(home deployment) bool {
 
 // alters reports whether an environment gains or loses the spans of sidecars.
 func (s sidecars) alters(environment string) bool {
-	for _, in := range s.adopted {
-		if environment == in || environment == "" {
-			return true
-		}
-	}
-	return false
+	return len(s.adopted) > 0 && (environment == "" || slices.Contains(slices.Collect(maps.Values(s.adopted)), environment))
 }
 
 // fold adds the spans of sidecars in a census to their homes.

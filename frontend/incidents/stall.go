@@ -53,7 +53,7 @@ func (a *alarm) expect(notifies bool) {
 	case !notifies:
 		a.expected = time.Time{}
 		if a.isFiring() {
-			a.resolve("Incident detection may still be stalled: its notifications were turned off", Withdrawn)
+			*a.alert = withdraw(*a.alert, time.Now(), "Incident detection may still be stalled: its notifications were turned off")
 			a.feed.Add(*a.alert)
 		}
 	case a.expected.IsZero():
@@ -82,7 +82,8 @@ func (a *alarm) offer(s *state, alerts []Alert) {
 		a.alert.Lapsed = true
 	}
 	if !s.isUnjudged && a.isFiring() {
-		a.resolve("Incident detection has resumed", "")
+		a.alert.EndsAt = time.Now()
+		a.alert.Annotations = map[string]string{"summary": "Incident detection has resumed"}
 	}
 	if !s.isUnjudged || s.Finished != 0 {
 		a.judged = s.lastJudged()
@@ -147,12 +148,4 @@ func (a *alarm) newAlert() *Alert {
 	}
 	alert.Verbatim = verbatimOf(alert)
 	return alert
-}
-
-func (a *alarm) resolve(summary string, outcome Outcome) {
-	a.alert.EndsAt = time.Now()
-	a.alert.Annotations = map[string]string{"summary": summary}
-	if outcome != "" {
-		a.alert.Annotations[receivers.OutcomeAnnotation] = string(outcome)
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
 	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/storage/retention"
@@ -57,14 +58,7 @@ type state struct {
 }
 
 // open counts the open incidents.
-func (s *state) open() (n int) {
-	for _, r := range s.Incidents {
-		if r.isOpen() {
-			n++
-		}
-	}
-	return n
-}
+func (s *state) open() int { return tally.Count(s.Incidents, (*incident).isOpen) }
 
 // find returns the newest incident that matches, or nil.
 func (s *state) find(matches func(*incident) bool) *incident {
@@ -112,19 +106,15 @@ func (s *state) expire(now time.Time, retention time.Duration) {
 	}
 }
 
-// bytesOfAffected includes the owners, of which a bad zone has one for each service.
-func (r *incident) bytesOfAffected() int {
-	data, _ := json.Marshal([]any{r.Finding.Affected, r.AffectedIn, r.Owners}) // that of the state reports errors
-	return len(data)
+// sizeOf returns the bytes that a value takes in a list.
+func sizeOf(v any) int {
+	data, _ := json.Marshal(v) // that of the state reports errors
+	return len(data) + 1
 }
 
 // encode returns the state in at most about maxBytes. To fit, it removes resolved incidents, and then
 // the details of open ones. An open incident is never removed, because it would be opened again.
 func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
-	sizeOf := func(r *incident) int {
-		data, _ := json.Marshal(r) // the final Marshal reports errors
-		return len(data) + 1
-	}
 	size := 200 + len(s.Examined.Spans)*bytesOfHour + len(s.Examined.Lacks)*bytesOfLack
 	for _, r := range s.Incidents {
 		r.Finding.Series = shortened(r.Finding.Series)
@@ -134,7 +124,8 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 		r.Minor = r.Finding.Minor
 		r.Masked = true // by Find or by load
 		n := sizeOf(r)
-		if n > maxIncidentBytes && n-r.bytesOfConditions()-r.bytesOfAffected() > maxIncidentBytes {
+		unlimited := []any{r.Conditions, r.Minor, r.Finding.Affected, r.AffectedIn, r.Owners} // a bad zone has an owner for each service
+		if n > maxIncidentBytes && n-sizeOf(unlimited) > maxIncidentBytes {
 			r.reduce(TooLarge)
 			n = sizeOf(r)
 		}

@@ -68,15 +68,12 @@ func (w *worker) noteEvents(ctx context.Context, s *state) {
 }
 
 func (r *incident) noteSeverity() {
-	severity := r.Finding.Severity
-	switch {
-	case r.Reached == "":
-	case rankOf(severity) > rankOf(r.Reached):
-		r.note(Event{At: time.Now().UnixMilli(), Kind: Rose, Severity: severity})
-	default:
-		return
+	if severity := r.Finding.Severity; rankOf(severity) > rankOf(r.Reached) {
+		if r.Reached != "" {
+			r.note(Event{At: time.Now().UnixMilli(), Kind: Rose, Severity: severity})
+		}
+		r.Reached = severity
 	}
-	r.Reached = severity
 }
 
 // noteDeliveries adds the receivers that have accepted a firing alert. d may be nil.

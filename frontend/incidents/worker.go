@@ -95,7 +95,8 @@ func (k *Keeper) newWorker(id tenant.ID, object *duty.State) *worker {
 	w := &worker{Keeper: k, id: id, object: object, log: k.o.Logger.With("tenant", id)}
 	w.feed = w.newFeed()
 	w.alarm = &alarm{worker: w}
-	w.limitLog = newLimitLog(w.log)
+	w.limitLog = loglimit.Streak{Log: w.log, Level: slog.LevelWarn, RecoverAfter: time.Hour, // that on bytes is reached only now and then
+		Failed: "a limit on incidents is reached", Recovered: "no limit on incidents has been reached for an hour"}
 	w.partialLog = loglimit.Streak{Log: w.log, Level: slog.LevelWarn, RecoverAfter: lateSpans,
 		Failed: "incident detection is incomplete", Recovered: "incident detection is complete again"}
 	return w
