@@ -113,7 +113,7 @@ func TestEndedIncidentIsTheSameInEveryRange(t *testing.T) {
 	})
 }
 
-// The last minute has too few slow calls to extend the episode, but enough for a suspect.
+// The last minute has too few slow calls to extend the condition, but enough for a suspect.
 func TestLastSecondsOfAFaultAreNoNewIncident(t *testing.T) {
 	inShop(t, 2994104385, func(t *testing.T, s *shop) {
 		s.send(visits{to: 35, faults: []fault{{place: "s1", from: 25.808, to: 31.364, ms: 681}}})

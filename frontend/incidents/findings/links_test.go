@@ -112,7 +112,7 @@ func TestCauseOfCount(t *testing.T) {
 	} {
 		got := slices.Index(c.others, chainGraph().causeOfCount(c.count, append(c.others, c.count)))
 		if got != c.want {
-			t.Errorf("%s: the cause is episode %d, want %d", name, got, c.want)
+			t.Errorf("%s: the cause is condition %d, want %d", name, got, c.want)
 		}
 	}
 }

@@ -20,7 +20,7 @@ func slowServices(t *testing.T, n int) (*finder, *fleet, []*condition) {
 	line := timelineOf(minutesOf(Period{now.Add(-time.Hour), now}).from, now, 1, changes.MaxBaselineSteps)
 	fl, conditions, err := f.readAndDetect(t.Context(), line, false)
 	if err != nil || len(conditions) != n {
-		t.Fatalf("%d episodes, want %d: %v", len(conditions), n, err)
+		t.Fatalf("%d conditions, want %d: %v", len(conditions), n, err)
 	}
 	return f, fl, conditions
 }
@@ -60,7 +60,7 @@ func TestUncheckedBeyondMaxConditions(t *testing.T) {
 		}
 		f.groupsOf(t.Context(), fl, conditions, true)
 		if f.Unchecked != (n > maxConditions) {
-			t.Errorf("%d episodes, unchecked: %t", n, f.Unchecked)
+			t.Errorf("%d conditions, unchecked: %t", n, f.Unchecked)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestFailedCallsOfOneVersion(t *testing.T) {
 			}
 			return inVersion(false, pick(m < -4, connect, query(3)), query(3))
 		}},
-		"too few of its queries for an episode": {ofVersion, func(m, i int) *step {
+		"too few of its queries for a condition": {ofVersion, func(m, i int) *step {
 			return inVersion(canary(m, i), append(slices.Repeat([]*step{query(1)}, 15), refused(canary(m, i) && i%10 == 0))...)
 		}},
 		"an external service": {"errors api cards.example.test own -4..", func(m, i int) *step {
