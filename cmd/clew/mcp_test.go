@@ -40,7 +40,7 @@ func TestModels(t *testing.T) {
 			}
 			return got.Content[0].(*mcp.TextContent).Text, got.IsError
 		}
-		if _, err := clew(t, "load", "--url", addr["ports.otlp_grpc"], "--tenant", "shop", "--quiet", "--replay", "--seed", "1", "--spans", "40000",
+		if _, err := clew(t, "load", "--url", addr["ports.otlp_grpc"], "--tenant", "shop", "--quiet", "--replay", "--seed", "1", "--spans", "120000",
 			"--window", "30m", "--fault", "errors service=payment share=0.9 from=-10m"); err != nil {
 			t.Fatal(err)
 		}

@@ -49,6 +49,10 @@ var intendedDifferences = []intendedDifference{
 	{request: `/sampling\b`, what: `changed \.body\.probabilisticSampling\.samplingRate`, values: `^0\.001 to 1$`, reason: "clients keep every trace by default"},
 	{request: `/GetSamplingStrategy$`, what: `removed \.body\.2\[fca9f1d24d62503f\]|added \.body\.2\[000000000000f03f\]`, reason: "the same over gRPC, whose answer has the rate as a double"},
 	{request: `^GET /api/clew/errors `, what: `removed \.body\.groups\[\w+\]\.formerId`, reason: "a group has one ID"},
+	{request: `^GET /api/clew/findings |^MCP get-findings`, what: `changed .*\.findings\[\w+\]\.(title|summary|lines\.\w+)|(added|removed) .*\.details\[About 80 requests failed.*\]`,
+		reason: "a title has one clause, and the lines have new words"},
+	{request: `^GET /api/clew/findings |^MCP get-findings`, what: `reordered .*\.findings`, reason: "the critical incident comes first"},
+	{request: `^GET /api/clew/(services|graph) `, what: `added \.body\.unconfirmed`, reason: "without an incident history, only examine=true tells which trouble has ended"},
 	{request: `^MCP find-traces-by-value`, what: `added \.body\.result\.content\[0\]\.text\.traces\[\d+\]\.outcome`, reason: "a trace is known by its request, and how that has ended"},
 	{request: `^GET /api/clew/instrumentation|^MCP check-instrumentation`, what: `added .*\.notices\[.*\]\.dismissals`, reason: "a notice says how to dismiss it"},
 }

@@ -134,7 +134,8 @@ func (h *history) comesOnTop(areRefused bool) bool {
 	share := good(h.version[first:t.From]) / max(good(h.both[first:t.From]), 1)
 	lost := share*good(h.both[t.From:t.To]) - good(h.version[t.From:t.To])
 	goOn := t.Bad-added <= margin && (lost < t.Bad/2 || !h.isWorseBeside())
-	return added > max(margin, t.Bad/2) || areRefused && h.later >= t.Doubtful() && goOn
+	explainRise := added > max(margin, t.Bad/2) && added < 2*t.Bad+margin // far more calls are just more traffic
+	return explainRise || areRefused && h.later >= t.Doubtful() && goOn
 }
 
 // isCall returns the condition for the calls that the service makes. A wait for its own pool is none.

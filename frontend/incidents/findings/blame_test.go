@@ -175,6 +175,10 @@ func TestFailuresThatAreHandledOrPassedOn(t *testing.T) {
 			resolver := internal("graphql.resolve cart", 5).with("graphql.field.path", "cart").failing(hit, "no cart")
 			return server("web", 5, client(1, graphQL(internal("query Cart", 1, resolver)))).failing(hit, "no data")
 		})},
+		"a service between has no status": {want: "errors pay own", roots: alone(func(hit bool) *step {
+			orders := server("orders", 5, client(1, server("pay", 5).failing(hit, "no key")))
+			return server("web", 5, client(1, orders)).answering(pick(hit, 500, 200))
+		})},
 		"a later call to another URL succeeds": {want: "errors web rates.example dependency", roots: alone(func(hit bool) *step {
 			get := func(url string) *step {
 				return (&step{name: "GET", kind: ptrace.SpanKindClient, ms: 5}).with("http.url", url)

@@ -36,6 +36,9 @@ func (j *judge) failureIn(call *span) (v verdict, ok bool) {
 		return v, false
 	}
 	first, thrown := j.endOfCauses(top)
+	if hidden := j.failureBehindSuccess(first); hidden != nil && thrown == nil {
+		first, thrown = j.endOfCauses(hidden)
+	}
 	deepest := first
 	// The failure for which a span was cut short is among the causes of an ancestor.
 	for above := top; j.wasCutShort(deepest) && above.awaited; above = above.parent {
@@ -74,6 +77,26 @@ func (j *judge) firstFailure(call *span) *span {
 	for s := range call.below {
 		if s == call && s.wentWrong() || j.isNewFailure(s) {
 			return s
+		}
+	}
+	return nil
+}
+
+// failureBehindSuccess returns a new failure below a span that has no reason of its own to fail, or nil. A service between
+// the two has recorded a success, as one does that has the error in the body of its answer. One trace cannot show that.
+// Needed by TestRecordedAnswers in cmd/clew.
+func (j *judge) failureBehindSuccess(failed *span) *span {
+	if failed.hasException() && failed.kind != kindClient || failed.gaveUp() {
+		return nil
+	}
+	for s := range failed.below {
+		if s == failed || !j.isNewFailure(s) {
+			continue
+		}
+		for between := s.parent; between != failed; between = between.parent {
+			if between.isOuter() && between.service != failed.service && !between.wentWrong() {
+				return s
+			}
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -33,6 +34,8 @@ func pagesOfService(t *testing.T, minutes int, operations map[string]func(minute
 	all = append(all, sum)
 	for now := hour; now < minutes; now++ {
 		j := &judge{To: sum.minute(now), Known: known, first: origin, checks: maxChecks, rechecks: maxRechecks, hangChecks: maxChecks}
+		j.survey, j.source = &survey{}, emptySource{}
+		j.reader = traffic.NewReader(j.source, traffic.Rules{}, j.first, j.To+1)
 		j.environment = j.newEntry(Key{Type: Environment})
 		entries := slices.Clone(all)
 		for i, e := range all {
@@ -42,6 +45,21 @@ func pagesOfService(t *testing.T, minutes int, operations map[string]func(minute
 		known = remember(t, known, j.Conditions)
 	}
 	return known
+}
+
+// emptySource leaves a fall by chance without any sign of a hang.
+type emptySource struct{}
+
+func (emptySource) Rollups(context.Context, tenant.ID, *rollups.Request) (*rollups.Answer, error) {
+	return &rollups.Answer{}, nil
+}
+
+func (emptySource) SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	return &traceql.SearchAnswer{}, nil
+}
+
+func (emptySource) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	return &traceql.MetricsAnswer{}, nil
 }
 
 func TestSumPagesOnlyForHarmThatNoOperationShows(t *testing.T) {
