@@ -134,7 +134,8 @@ func (h *history) comesOnTop(areRefused bool) bool {
 	share := good(h.version[first:t.From]) / max(good(h.both[first:t.From]), 1)
 	lost := share*good(h.both[t.From:t.To]) - good(h.version[t.From:t.To])
 	goOn := t.Bad-added <= margin && (lost < t.Bad/2 || !h.isWorseBeside())
-	explainRise := added > max(margin, t.Bad/2) && added < 2*t.Bad+margin // far more calls are just more traffic
+	// Far more added calls than bad ones may just be more traffic, so they are no evidence of a later start.
+	explainRise := added > max(margin, t.Bad/2) && (added < 2*t.Bad+margin || h.later >= t.Doubtful())
 	return explainRise || areRefused && h.later >= t.Doubtful() && goOn
 }
 
