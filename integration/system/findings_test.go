@@ -101,7 +101,7 @@ func TestFindingsReachAlertmanagerOnce(t *testing.T) {
 	alert := awaitAlerts(t, alertmanager, "ClewFinding")[0]
 	id := alert.Labels["incident"]
 	if link := "https://clew.example.com/incident/" + id; alert.GeneratorURL != link || alert.Annotations["link"] != link || alert.Labels["service"] != "pay" || alert.Labels["namespace"] != "money" ||
-		!strings.Contains(alert.Annotations["summary"], "calls to pay fail") || !strings.Contains(alert.Annotations["description"], " customer.id "+leakedCustomer) {
+		!strings.Contains(alert.Annotations["summary"], "requests to pay (charge) fail") || !strings.Contains(alert.Annotations["description"], " customer.id "+leakedCustomer) {
 		t.Errorf("%+v", alert)
 	}
 	awaitPages("firing")
