@@ -215,7 +215,7 @@ test('the address alone gives the numbers and the exception, also as Markdown', 
 test('the most affected customers lead to their failed traces', async () => {
   const { customers, count } = await api(`customers?incident=${outage.incidentId}`);
   assert.equal(customers.length, 10);
-  await panel('Summary').getByText(/requests failed for .*(customers|users)/).waitFor();
+  await panel('Summary').getByText(/requests failed .*for .*(customers|users)/).waitFor();
   await panel('Most affected').getByText(count).waitFor();
   await inspect('customers');
   await panel('Most affected').getByRole('listitem').filter({ hasText: customers[9].name }).last().getByRole('link').click();

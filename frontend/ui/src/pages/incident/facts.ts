@@ -34,8 +34,9 @@ function harmFacts(what: string, harm?: Harm, spans?: CountedSpans): Fact[] {
     return n >= 1 ? [{ name, value: aboutWords(n), counted: of && { n, of } }] : [];
   };
   const { lost = 0, refused = 0, delayed = 0, waited = 0 } = harm ?? {};
+  const mostFailed = 2 * refused <= lost; // the list has both kinds, so the larger number leads to it
   return [
-    ...fact('Failed', lost - refused, refused ? undefined : 'lost'), ...fact('Refused or cancelled', refused, refused < lost ? undefined : 'lost'),
+    ...fact('Failed', lost - refused, mostFailed ? 'lost' : undefined), ...fact('Refused or cancelled', refused, mostFailed ? undefined : 'lost'),
     ...fact('Slow', delayed, 'delayed'), ...(waited ? [{ name: `Total delay of ${what} (estimate)`, value: formatSeconds(waited) }] : []),
   ];
 }

@@ -1,1 +1,0 @@
-import{To as e}from"./index-Ck_xBr37.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};

@@ -1,0 +1,1 @@
+import{To as e}from"./index-kRn3bVDb.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};
