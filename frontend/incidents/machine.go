@@ -134,7 +134,7 @@ func (r *incident) returnsAs(f *findings.Finding, o *observation) bool {
 	switch {
 	case !mayReturn || r.PartOf != "" || r.Finding.Until == 0 || pause < -precision:
 		return false
-	case r.isOpen() && (r.Provisional || f.Provisional) && r.sharesCondition(f): // they cannot be told apart, and must not page twice
+	case r.isOpen() && (r.Provisional || f.Provisional) && r.sharesCondition(f): // same paging condition and no known cause, so one page is enough
 		return true
 	}
 	isBeforeAllClear := r.hasOpenCondition() || r.sharesCondition(f)

@@ -68,7 +68,7 @@ func withoutValues(message string) string {
 	return quotedName.ReplaceAllString(template, "${1}"+errorkind.Gap)
 }
 
-// maySplit reports whether a condition can have two faults that traces tell apart.
+// maySplit reports whether the traces of a condition may show two separate faults.
 func (fl *fleet) maySplit(e *condition) bool {
 	return fl.line.step == 1 && e.to-e.from >= changes.LastingSteps && !e.suspect && e.as != Creep && !e.isFailingJob()
 }
