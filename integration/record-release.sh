@@ -43,4 +43,4 @@ done
 edit CHANGELOG.md -e "s/^## $number (unreleased)$/## $next (unreleased)\\
 \\
 ## $number/"
-echo "Recorded $number as $commit. Now name it in docs/upgrade.md, docs/compatibility.md and storage/FORMAT.md."
+echo "Recorded $number as $commit. Now name it in docs/upgrade.md and storage/FORMAT.md."

@@ -52,7 +52,7 @@ type Config struct {
 	// querier then computes both from spans after it starts.
 	CorrectionsInterval time.Duration `yaml:"corrections_interval" min:"0"`
 	// UpgradeRateBytes is how many bytes of outdated blocks a compactor rewrites per second, on average. A
-	// block is outdated if 0.6.0 or an earlier release wrote it, if a release has changed the dialects of libraries, or
+	// block is outdated if an upgrade has changed how blocks are written or how a library's spans are read, or
 	// if its tenant's operation patterns or weight attribute have changed. Until then, queries may scan it, which is
 	// slower. 0 disables these rewrites.
 	UpgradeRateBytes setting.Bytes `yaml:"upgrade_rate_bytes" min:"0"`

@@ -32,7 +32,7 @@ type overviewJSON struct {
 	Removed []episodeJSON `json:"removed"`
 	MayEdit bool          `json:"mayEdit"`
 	Reason  string        `json:"reason,omitempty"` // why MayEdit is false
-	// CanCountRequests is always set, for a page of 0.6.0 that is still open: a rule may have `requests`.
+	// CanCountRequests is always set, for pages that were opened before an upgrade: a rule may have `requests`.
 	CanCountRequests bool `json:"canCountRequests,omitempty"`
 	// CanUseOutcomes is always set, for the same reason: a query may have span:outcome.
 	CanUseOutcomes bool `json:"canUseOutcomes,omitempty"`

@@ -163,7 +163,7 @@ type Finding struct {
 	Example *Example `json:"example,omitempty"`
 	Normal  *Example `json:"normal,omitempty"`
 	// Baseline is a time to compare with: before the incident, and without earlier incidents of its services. Incidents
-	// that release 0.4.0 or older has stored lack it.
+	// that were stored before an upgrade may lack it.
 	Baseline *Interval `json:"baseline,omitempty"`
 
 	// Minor are the conditions of all calls that it covers. Read them with MinorConditions.

@@ -56,7 +56,7 @@ type Config struct {
 	DiskCacheBytes setting.Bytes `yaml:"disk_cache_bytes" min:"0"`
 	// BlockFormat is the newest block format to write. 0 means the newest that all processes can read. Set
 	// it to 7 on all processes before an upgrade, to hold back a later format while a rollback must stay possible.
-	// Formats 1 to 6 are no longer written, and stop the start.
+	// Clew refuses to start with a value from 1 to 6.
 	BlockFormat int `yaml:"block_format" min:"0" max:"7"`
 }
 

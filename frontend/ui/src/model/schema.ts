@@ -2042,7 +2042,7 @@ export interface components {
             alerted?: boolean;
             /** @description `attributesCompared` is set if the attributes of the affected calls were compared with those of other calls. It is false if spans were unreadable, hidden from the user, or too few. An empty `causes` then says nothing. */
             attributesCompared: boolean;
-            /** @description `baseline` is a time to compare with: before the incident, and without earlier incidents of its services. Incidents that release 0.4.0 or older has stored lack it. */
+            /** @description `baseline` is a time to compare with: before the incident, and without earlier incidents of its services. Incidents that were stored before an upgrade may lack it. */
             baseline?: components["schemas"]["FindingsInterval"];
             /**
              * Format: double
@@ -3511,7 +3511,7 @@ export interface components {
             windows?: components["schemas"]["RulerWindow"][];
         };
         RulerOverview: {
-            /** @description `canCountRequests` is always set, for a page of 0.6.0 that is still open: a rule may have `requests`. */
+            /** @description `canCountRequests` is always set, for pages that were opened before an upgrade: a rule may have `requests`. */
             canCountRequests?: boolean;
             /** @description `canUseOutcomes` is always set, for the same reason: a query may have span:outcome. */
             canUseOutcomes?: boolean;
