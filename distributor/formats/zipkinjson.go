@@ -21,18 +21,31 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
-// decodeZipkin decodes JSON spans as API v1 if they have v1 fields, and as v2 otherwise, regardless of the
-// request path.
+// decodeZipkin decodes each JSON span as API v1 or v2 by its fields, regardless of the request path.
 func decodeZipkin(list []byte, report *lenient.Report) (ptrace.Traces, error) {
 	spans, err := decodeV2(list)
-	if err != nil {
-		if isV1(list) {
-			return decodeV1(list, report)
-		}
-		if spans, err = decodeOddV2(list, report); err != nil {
-			return ptrace.Traces{}, err
-		}
+	if err == nil {
+		return translateV2(spans, report)
 	}
+	v1, v2, err := splitByVersion(list)
+	out := ptrace.NewTraces()
+	if err == nil && v1 != nil {
+		out, err = decodeV1(v1, report)
+	}
+	if err != nil || v2 == nil {
+		return out, err
+	}
+	if spans, err = decodeOddV2(v2, report); err != nil {
+		return out, err
+	}
+	td, err := translateV2(spans, report)
+	if err == nil {
+		td.ResourceSpans().MoveAndAppendTo(out.ResourceSpans())
+	}
+	return out, err
+}
+
+func translateV2(spans []*spanV2, report *lenient.Report) (_ ptrace.Traces, err error) {
 	models := make([]*zipkin.SpanModel, len(spans))
 	for i, s := range spans {
 		if models[i], err = s.model(report); err != nil {
@@ -42,30 +55,56 @@ func decodeZipkin(list []byte, report *lenient.Report) (ptrace.Traces, error) {
 	return fromZipkin(models, report)
 }
 
-// isV1 reports whether any span has a field that only API v1 has. Other lists, including empty ones, are
-// treated as v2, which has all the remaining fields.
-func isV1(list []byte) bool {
+// versionSigns are the fields of a span that only one version of the API has.
+type versionSigns struct {
+	BinaryAnnotations []struct{}
+	Annotations       []annotationSigns
+
+	Kind                                string
+	LocalEndpoint, RemoteEndpoint, Tags *struct{}
+}
+
+type annotationSigns struct{ Endpoint *struct{} }
+
+// isV1 is false for a span with a local endpoint, whatever else it has. As v1 it would lose its service.
+func (s versionSigns) isV1() bool {
+	hasEndpoint := func(a annotationSigns) bool { return a.Endpoint != nil }
+	return s.LocalEndpoint == nil && (len(s.BinaryAnnotations) > 0 || slices.ContainsFunc(s.Annotations, hasEndpoint))
+}
+
+func (s versionSigns) isV2() bool {
+	return !s.isV1() && (s.LocalEndpoint != nil || s.RemoteEndpoint != nil || s.Tags != nil || s.Kind != "")
+}
+
+// splitByVersion returns the spans of each version of the API as a list, or nil if there are none. Spans that fit both
+// versions go with those of v1 if there are any. Every other list, including an empty or invalid one, is v2.
+func splitByVersion(list []byte) (v1, v2 []byte, err error) {
 	if !bytes.Contains(list, []byte(`"binaryAnnotations"`)) && !bytes.Contains(list, []byte(`"endpoint"`)) {
-		return false
+		return nil, list, nil
 	}
-	var spans []struct {
-		BinaryAnnotations []json.RawMessage `json:"binaryAnnotations"`
-		Annotations       []struct {
-			Endpoint json.RawMessage `json:"endpoint"`
-		} `json:"annotations"`
+	var signs []versionSigns
+	_ = json.Unmarshal(list, &signs) // the full decoder reports any error
+	switch {
+	case !slices.ContainsFunc(signs, versionSigns.isV1):
+		return nil, list, nil
+	case !slices.ContainsFunc(signs, versionSigns.isV2):
+		return list, nil, nil
 	}
-	_ = json.Unmarshal(list, &spans) // the full decoder reports any error
-	for _, s := range spans {
-		if len(s.BinaryAnnotations) > 0 {
-			return true
+	var all, ofV1, ofV2 []json.RawMessage
+	if err := json.Unmarshal(list, &all); err != nil {
+		return nil, nil, err
+	}
+	for i, s := range signs {
+		if s.isV2() {
+			ofV2 = append(ofV2, all[i])
+		} else {
+			ofV1 = append(ofV1, all[i])
 		}
-		for _, a := range s.Annotations {
-			if len(a.Endpoint) > 0 {
-				return true
-			}
-		}
 	}
-	return false
+	if v1, err = json.Marshal(ofV1); err == nil {
+		v2, err = json.Marshal(ofV2)
+	}
+	return v1, v2, err
 }
 
 // spanV2 is a span of API v2. The type of Zipkin's Go library hides unknown fields, and reads an

@@ -11,7 +11,7 @@ import (
 )
 
 // foreign are the folded names under which other trace formats keep data of a span.
-var foreign = strings.Fields(`annotations attributes context description duration error events kind labels links localendpoint
+var foreign = strings.Fields(`annotations attributes binaryannotations context description duration error events kind labels links localendpoint
 	logs meta parent process references remoteendpoint resource service servicename status tags timestamp`)
 
 // Fields are the names that one type of JSON object has.
