@@ -197,6 +197,7 @@ func checkQuery(text string, maySelectAll bool) (string, error) {
 	case !maySelectAll && selectsAll(query.Pipeline):
 		return "", badRequest("query: it selects every trace: add a condition or a time range, or delete the whole tenant with all")
 	}
+	includeUnnamed(query.Pipeline)
 	program, err := engine.New(query.Pipeline, storage.TimeRange{})
 	if err != nil {
 		return "", badRequest("query: %v", err)
