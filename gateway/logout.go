@@ -43,6 +43,9 @@ func (g *Gateway) logout(w http.ResponseWriter, r *http.Request, t *access.Tenan
 	if len(ended) > 0 {
 		p.Text = append(p.Text, "Ended: "+strings.Join(ended, ", ")+".")
 	}
+	if len(ended) > 0 && g.logouts.HasUnstored() {
+		p.Text = append(p.Text, "The logout is not stored yet, and Clew keeps trying. Until then, a copy of your session's cookie may still work.")
+	}
 	if len(left) > 0 {
 		p.Text = append(p.Text, "You are still logged in to "+strings.Join(left, ", ")+".")
 	}

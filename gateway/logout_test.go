@@ -110,13 +110,18 @@ func TestLogoutDuringAnOutage(t *testing.T) {
 		}
 		first := start(t, c, source)
 		earlier := newVisitor(t, first).logInWithPassword("ann")
-		earlier.copyAt(first).ask("POST", "/password/a/logout", nil)
+		const pending = "The logout is not stored yet"
+		if page := earlier.copyAt(first).ask("POST", "/password/a/logout", nil).Body.String(); strings.Contains(page, pending) {
+			t.Errorf("before the outage: %s", page)
+		}
 
 		away.Store(true)
 		second := start(t, c, source)
 		ann := newVisitor(t, second).logInWithPassword("ann")
 		ann.wants(200, "a login during the outage")
-		ann.copyAt(first).ask("POST", "/password/a/logout", nil)
+		if page := ann.copyAt(first).ask("POST", "/password/a/logout", nil).Body.String(); !strings.Contains(page, pending) {
+			t.Errorf("during the outage: %s", page)
+		}
 		ann.copyAt(first).wants(401, "at the gateway of the logout")
 		follow(t, first)
 		follow(t, second)

@@ -4,21 +4,27 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"path"
+	"path/filepath"
 
 	"github.com/clewtrace/clew/internal/cluster/logouts"
 	"github.com/clewtrace/clew/internal/cluster/ring"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // gatewayLogouts returns where the gateway keeps ended sessions, or nil if it has no frontend to log in to.
 func (p *process) gatewayLogouts() logouts.Source {
-	if p.hasRole(ring.Frontend) {
-		return p.storedLogouts()
-	}
+	var source logouts.Source
 	up := p.c.Gateway.Upstreams
-	if address := cmp.Or(up.Tempo, up.Jaeger); address != "" {
-		return logouts.Ask(address, p.clientTLS())
+	switch address := cmp.Or(up.Tempo, up.Jaeger); {
+	case p.hasRole(ring.Frontend):
+		source = p.storedLogouts()
+	case address != "":
+		source = logouts.Ask(address, p.clientTLS())
+	default:
+		return nil
 	}
-	return nil
+	return logouts.Spooled(source, vfs.OS{}, path.Join(filepath.ToSlash(p.c.DataDir), logouts.SpoolFile))
 }
 
 // storedLogouts keeps the sessions that have ended in the store.

@@ -65,6 +65,9 @@ func (c *Cache) End(ctx context.Context, s Session) {
 	c.deliver(ctx, endPatience)
 }
 
+// HasUnstored reports whether the Source lacks a logout that this process knows.
+func (c *Cache) HasUnstored() bool { return c.source != nil && len(c.unstored()) > 0 }
+
 // Exchange is the Source for the caches of gateways.
 func (c *Cache) Exchange(ctx context.Context, add List) (List, error) {
 	c.add(add)
@@ -77,8 +80,8 @@ func (c *Cache) Run(ctx context.Context) {
 	for range wait.Every(ctx, syncInterval) {
 		_ = c.sync(ctx, syncTimeout) // sync logs the error
 	}
-	if len(c.unstored()) > 0 && !c.deliver(ctx, stopPatience) {
-		c.log.Error("stopping with logouts that are not stored: to end all sessions, change the tenant's cookieSecret", "logouts", len(c.unstored()))
+	if c.HasUnstored() && !c.deliver(ctx, stopPatience) {
+		c.log.Error("stopping with logouts that are not stored: start again with the same data_dir, or change the tenant's cookieSecret to end all sessions", "logouts", len(c.unstored()))
 	}
 }
 

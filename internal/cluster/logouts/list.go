@@ -1,6 +1,6 @@
 // Package logouts keeps the browser sessions that have ended before their cookies expire.
 //
-//	gateway: Cache ─ Ask ─► frontend: Cache ─ InStore ─► ~logouts
+//	gateway: Cache ─ Spooled ─ Ask ─► frontend: Cache ─ InStore ─► ~logouts
 //
 // A List only grows until its entries expire, and lists merge in any order. Each Cache sends its Source the entries
 // that the Source lacks, and merges the answer. So a logout survives an outage, and a lost object is written again.
