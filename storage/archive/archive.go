@@ -61,6 +61,20 @@ type Note struct {
 	Reason string `json:"reason,omitempty"`
 	// At is the time of archiving, in Unix milliseconds.
 	At int64 `json:"at"`
+	// ReasonBy is who has changed the reason, if that was not By.
+	ReasonBy string `json:"reasonBy,omitempty"`
+}
+
+// withReasonOf returns n with the reason of a later note. It still says who archived the trace, and when.
+func (n Note) withReasonOf(later Note) Note {
+	if later.Reason == n.Reason {
+		return n
+	}
+	n.Reason, n.ReasonBy = later.Reason, later.By
+	if n.ReasonBy == n.By {
+		n.ReasonBy = ""
+	}
+	return n
 }
 
 // Entry describes an archived trace.
@@ -202,8 +216,8 @@ func (s *Store) Read(ctx context.Context, t tenant.ID, id trace.ID) ([]byte, red
 }
 
 // Add archives a trace. fetch returns its spans outside the archive, or nil, and may be called several
-// times. If the trace is archived already, Add adds the new spans, and replaces the note only if the new
-// one has a reason.
+// times. If the trace is archived already, Add adds the new spans, and takes only the reason from the
+// note, if it has one.
 func (s *Store) Add(ctx context.Context, t tenant.ID, id trace.ID, note Note, fetch func(context.Context) (*trace.Trace, error)) (Entry, error) {
 	return s.AddLeaving(ctx, t, id, note, 0, fetch)
 }

@@ -107,14 +107,14 @@ func TestAddListRelease(t *testing.T) {
 	}
 	f.add(1, 1, 2)
 	f.add(2, 1)
-	// Archiving again adds spans, and keeps the note unless there is a new reason.
+	// Archiving again adds spans, and may change the reason, but not who archived the trace, or when.
 	at.Must(f.s.Add(t.Context(), at.Tenant, at.ID(1), Note{By: "bob", At: 5}, found(spans(1, 2, 3))))
 	at.Must(f.s.Add(t.Context(), at.Tenant, at.ID(2), Note{By: "bob", Reason: "audit", At: 6}, found(nil)))
 	var got []string
 	for _, e := range at.Must(f.process(nil).List(t.Context(), at.Tenant)) {
 		got = append(got, fmt.Sprint(e.Note, e.Spans, " ", e.Service, " ", e.Name, " ", e.Start == epoch.UnixMilli(), e.Duration))
 	}
-	if want := []string{"{bob audit 6} 1 cart GET /cart true 1", "{ann reason-1. 1} 3 cart GET /cart true 1"}; !slices.Equal(got, want) || f.count(1) != 3 || len(f.keys()) != 3 {
+	if want := []string{"{ann audit 2 bob} 1 cart GET /cart true 1", "{ann reason-1. 1 } 3 cart GET /cart true 1"}; !slices.Equal(got, want) || f.count(1) != 3 || len(f.keys()) != 3 {
 		t.Errorf("listed %q, want %q; objects %q", got, want, f.keys())
 	}
 	if other := at.Must(f.s.List(t.Context(), "bank")); len(other) > 0 {
@@ -472,7 +472,7 @@ func TestFormat1(t *testing.T) {
 	_ = f.Store.Put(t.Context(), "shop/archive/"+id+"-3-abc.otlp.zst", compress(spans(1, 1, 2)))
 	_ = f.Store.Put(t.Context(), "shop/archive/index", compress([]byte(`{"format":1,"epoch":4,"traces":[{"traceId":"`+id+`","by":"ann","reason":"r","at":5,"service":"s","name":"n",
 		"start":6,"duration":0.5,"spans":2,"errors":1,"bytes":7,"rawBytes":8,"truncated":true,"object":"`+id+`-3-abc.otlp.zst","after":9}]}`)))
-	want := Entry{id, Note{"ann", "r", 5}, "s", "n", 6, 0.5, 2, 1, 7, 8, true, id + "-3-abc.otlp.zst", 9}
+	want := Entry{id, Note{"ann", "r", 5, ""}, "s", "n", 6, 0.5, 2, 1, 7, 8, true, id + "-3-abc.otlp.zst", 9}
 	if got := at.Must(f.s.List(t.Context(), at.Tenant)); len(got) != 1 || got[0] != want || f.count(1) != 2 {
 		t.Errorf("got %+v", got)
 	}

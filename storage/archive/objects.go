@@ -139,6 +139,9 @@ func (s *Store) rewrite(ctx context.Context, t tenant.ID, r *rewrite) (Entry, er
 	e := base
 	if r.note != nil && (base.TraceID == "" || r.note.Reason != "" && !r.keepNote) {
 		e.Note, e.After = *r.note, max(e.After, r.deletions.tenant.StoredBefore)
+		if base.TraceID != "" {
+			e.Note = base.withReasonOf(*r.note)
+		}
 	}
 	switch raw := whole.Wire(); {
 	case len(raw) > MaxTraceBytes && r.note != nil:
