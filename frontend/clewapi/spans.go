@@ -444,7 +444,7 @@ func (c *spanCount) countModelCalls(ctx context.Context) error {
 	read, err := reader.Scan(ctx, c.list.within, true, func(s *genai.Span) error {
 		names := llm.NamesOf(s)
 		for i, dimension := range llm.Dimensions {
-			if c.params.Has(dimension) && c.params.Get(dimension) != names[i] {
+			if c.params.Has(dimension) && llm.Key(i, c.params.Get(dimension)) != llm.Key(i, names[i]) {
 				return nil
 			}
 		}

@@ -23,6 +23,15 @@ func NamesOf(s *genai.Span) [len(Dimensions)]string {
 	return [...]string{s.Model(), s.Service, s.User, s.Conversation}
 }
 
+// Key returns what the names of one row have in common. dimension is an index of Dimensions. Providers ignore the
+// case of a model's name, and so do the prices.
+func Key(dimension int, name string) string {
+	if Dimensions[dimension] == "model" {
+		return strings.ToLower(name)
+	}
+	return name
+}
+
 // OverviewRequest asks for the spans that start in [Start, End).
 type OverviewRequest struct {
 	Start, End time.Time
@@ -158,16 +167,18 @@ func (s Source) Overview(ctx context.Context, r OverviewRequest) (*Overview, err
 func (o *overviewer) add(s *genai.Span) error {
 	names := NamesOf(s)
 	for i, only := range o.Only {
-		if only != "" && names[i] != only {
+		if only != "" && Key(i, names[i]) != Key(i, only) {
 			return nil
 		}
 	}
 	c, bytes := call{seconds: seconds(s), weight: s.Weight}, callBytes
 	for i, name := range names {
-		if o.rows[i][name] == nil {
-			o.rows[i][name], bytes = &Row{Name: name}, bytes+rowBytes+len(name)
+		key := Key(i, name)
+		if o.rows[i][key] == nil {
+			o.rows[i][key], bytes = &Row{}, bytes+rowBytes+2*len(name)
 		}
-		c.rows[i] = o.rows[i][name]
+		c.rows[i] = o.rows[i][key]
+		c.rows[i].Name = max(c.rows[i].Name, name) // one spelling, whatever the order of the spans
 	}
 	c.rows[len(names)] = o.out.Total
 	u := s.Usage(o.prices)

@@ -222,6 +222,21 @@ func TestSampledSpansAndFailures(t *testing.T) {
 	}
 }
 
+func TestSpellingsOfAModelAreOneRow(t *testing.T) {
+	l := newLab(t)
+	for _, model := range []string{"GPT-4o", "gpt-4o", "GPT-4o", "Llama-3"} {
+		l.root(time.Minute, chat(model, 10, 2))
+	}
+	l.Push("a", true)
+	rows := l.overview().By["model"].Rows
+	if len(rows) != 2 || rows[0].Name != "gpt-4o" || rows[0].Calls != 3 || rows[1].Name != "Llama-3" {
+		t.Errorf("%d rows, the first of them %+v", len(rows), rows[0])
+	}
+	if got := l.overview("model", "Gpt-4O").Total.Calls; got != 3 {
+		t.Errorf("the filter finds %v calls, want 3", got)
+	}
+}
+
 func TestMetricOfFailuresGoesByStatus(t *testing.T) {
 	l := newLab(t)
 	for code, status := range map[int]ptrace.StatusCode{429: ptrace.StatusCodeError, 499: ptrace.StatusCodeError, 404: 0, 500: 0, 503: 0} {
