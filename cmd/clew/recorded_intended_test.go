@@ -53,6 +53,7 @@ var intendedDifferences = []intendedDifference{
 		reason: "a title has one clause, and the lines have new words"},
 	{request: `^GET /api/clew/findings |^MCP get-findings`, what: `reordered .*\.findings`, reason: "the critical incident comes first"},
 	{request: `^GET /api/clew/(services|graph) `, what: `added \.body\.unconfirmed`, reason: "without an incident history, only examine=true tells which trouble has ended"},
+	{request: `^GET /api/clew/find |^MCP find-traces-by-value`, what: `added .*\.urlQuery`, reason: "the answer says how to find the value inside URLs too"},
 	{request: `^MCP find-traces-by-value`, what: `added \.body\.result\.content\[0\]\.text\.traces\[\d+\]\.outcome`, reason: "a trace is known by its request, and how that has ended"},
 	{request: `^GET /api/clew/instrumentation|^MCP check-instrumentation`, what: `added .*\.notices\[.*\]\.dismissals`, reason: "a notice says how to dismiss it"},
 }

@@ -1,8 +1,10 @@
 package clewapi
 
 import (
+	"context"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/pasted"
@@ -14,6 +16,10 @@ import (
 // maxPastedBytes is large enough for a Grafana URL or a log line.
 const maxPastedBytes = 8 << 10
 
+// longestURLSearch is the longest time range in which find also looks inside URLs. No index knows their parts, so that
+// reads all of them. It is a day, with room for the clock of a client.
+const longestURLSearch = 25 * time.Hour
+
 // findAnswer lists the traces that match pasted text.
 type findAnswer struct {
 	traceList
@@ -24,6 +30,9 @@ type findAnswer struct {
 	// TraceID is set if the text names a stored trace, in any time range. That trace comes first in
 	// the list.
 	TraceID string `json:"traceId,omitempty"`
+	// URLQuery is TraceQL for the spans that have the value inside their URL. It is set if those were not searched,
+	// because other spans have matched or the time range is longer than a day.
+	URLQuery string `json:"urlQuery,omitempty"`
 }
 
 // find searches for pasted text. It looks up a trace ID directly. Otherwise it tries each interpretation
@@ -61,11 +70,37 @@ func (a *api) find(r *http.Request, t tenant.ID) (answerer, error) {
 			return nil, err
 		}
 	}
+	if named == nil {
+		if err := a.findInURLs(ctx, t, list, &read, out); err != nil {
+			return nil, err
+		}
+	}
 	restrictQuery(ctx, &out.Query)
+	restrictQuery(ctx, &out.URLQuery)
 	if named != nil {
 		out.putFirst(named, read.Spans, list.limit)
 	}
 	return out, a.addOutcomes(ctx, t, list, &out.traceList)
+}
+
+// findInURLs is the last resort of find. If it does not search, it sets out.URLQuery.
+func (a *api) findInURLs(ctx context.Context, t tenant.ID, list listRequest, read *pasted.Readings, out *findAnswer) error {
+	value, condition := read.InURL()
+	if condition == "" {
+		return nil
+	}
+	end := min(list.within.End, uint64(time.Now().UnixNano())) // an open range ends in the future
+	if len(out.Traces) > 0 || end > list.within.Start+uint64(longestURLSearch) {
+		out.URLQuery = filterOf(condition)
+		return nil
+	}
+	if err := a.listTraces(ctx, t, list, []string{condition}, &out.traceList); err != nil {
+		return out.unlessRefused(err, "URLs were not searched")
+	}
+	if len(out.Traces) > 0 {
+		out.Value, out.Query = value, filterOf(condition)
+	}
+	return nil
 }
 
 // putFirst adds the trace that the text names, with the span that it names if the trace has it.

@@ -30,8 +30,8 @@ type queriesAnswer struct {
 
 // queryRequest is a query to save.
 type queryRequest struct {
-	Name  string `json:"name"`
-	Query string `json:"query"`
+	Name string `json:"name"`
+	savedqueries.View
 	// Replace allows it to replace a query of the same name.
 	Replace bool `json:"replace,omitempty"`
 }
@@ -117,7 +117,7 @@ func (q teamQueries) save(r *http.Request, t tenant.ID) (any, error) {
 	if err != nil {
 		return nil, &frontend.Error{Code: http.StatusBadRequest, Msg: `want JSON such as {"name": "errors", "query": "{ status = error }"}: ` + err.Error()}
 	}
-	query, err := savedqueries.NewQuery(sent.Name, sent.Query, authorOf(r).User, time.Now())
+	query, err := savedqueries.NewQuery(sent.Name, sent.View, authorOf(r).User, time.Now())
 	if err != nil {
 		return nil, err
 	}

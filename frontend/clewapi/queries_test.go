@@ -49,6 +49,13 @@ func TestSavedQueries(t *testing.T) {
 		{"GET", "a", "", "", "200 [SLOW <b>={ duration > 2s }=] true"},
 		{"DELETE", "a", "", "", "200 [] true"},
 		{"GET", "a", "", "", "200 [] true"},
+		{"PUT", "a", "", `{"name": "n", "query": ""}`, "400 [] false parameter query"},
+		{"PUT", "a", "", `{"name": "n", "groupBy": "span."}`, "400 [] false parameter groupBy"},
+		{"PUT", "a", "", `{"name": "n", "selection": "{ slow"}`, "400 [] false parameter selection"},
+		{"PUT", "a", "", `{"name": "n", "query": "", "groupBy": " span.plan "}`, "200 [n=span.plan=] true"},
+		{"PUT", "a", "", `{"name": "n", "query": "", "groupBy": "name"}`, "409 "},
+		{"PUT", "a", "", `{"name": "n", "groupBy": "name", "selection": "{ status = error }", "replace": true}`, "200 [n=name{ status = error }=] true"},
+		{"GET", "a", "", "", "200 [n=name{ status = error }=] true"},
 	} {
 		path := "/api/clew/queries"
 		if c.method == "DELETE" {
@@ -69,7 +76,7 @@ func TestSavedQueries(t *testing.T) {
 		}
 		var list []string
 		for _, q := range a.Queries {
-			id, list = q.ID, append(list, q.Name+"="+q.Query+"="+q.By)
+			id, list = q.ID, append(list, q.Name+"="+q.Query+q.GroupBy+q.Selection+"="+q.By)
 		}
 		if got := fmt.Sprintf("%d %v %t %s", w.Code, list, a.MaySave, a.Reason+a.Error); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s of %s, %s, %.60s: %s, want %s", c.method, c.tenant, c.header, c.body, got, c.want)

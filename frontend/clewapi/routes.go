@@ -299,6 +299,7 @@ func Operations() map[string]apispec.Operation {
 var docSearch = []apispec.Param{
 	apispec.Text("operation", "An operation, or an exact span name."),
 	apispec.Text("q", "TraceQL that selects spans, as a further condition. It cannot have a metrics function or `order by`."),
+	apispec.Text("narrow", "Stages of TraceQL that follow all other conditions, and so see only the spans that those select."),
 	apispec.Choice("match", "Whether one span must meet all conditions, or each may hold anywhere in the trace. "+
 		"`service` and `operation` are always about one span.", "span", "trace").With("default", "span"),
 	apispec.Text("tags", "Attributes, as a JSON object of strings. `edge.client`, `edge.server` and `edge.connection_type` (`none` for direct calls) "+

@@ -44,7 +44,7 @@ func (a *api) search(r *http.Request, t tenant.ID) (answerer, error) {
 	return out, a.addOutcomes(r.Context(), t, list, out)
 }
 
-// searchedSpans reads the conditions of a search, and returns the result of searchPipeline.
+// searchedSpans reads the conditions of a search, and returns them as a TraceQL pipeline, which may be empty.
 func (a *api) searchedSpans(ctx context.Context, t tenant.ID, v url.Values, out *answer) (s subject, pipeline string, err error) {
 	tags, err := tagsParam(v)
 	if err != nil {
@@ -65,8 +65,12 @@ func (a *api) searchedSpans(ctx context.Context, t tenant.ID, v url.Values, out 
 			return s, "", err
 		}
 	}
+	narrow, err := givenPipeline(v, "narrow")
+	if err != nil {
+		return s, "", err
+	}
 	pipeline, err = searchPipeline(v, s, tags)
-	return s, pipeline, err
+	return s, pipelineOf(pipeline, narrow), err
 }
 
 // tagsToParams moves the role and the outcome into the parameters, because the search page passes only tags on.

@@ -78,6 +78,7 @@ func newSearchLab(t *testing.T, set traceqltest.Set, cut func() bool) *searchLab
 
 // searchReply is an answer of /search or /find.
 type searchReply struct {
+	URLQuery                                 string
 	Error, Incomplete, Value, Query, TraceID string
 	More                                     bool
 	Keys                                     []struct {

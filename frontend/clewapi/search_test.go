@@ -293,8 +293,9 @@ func ticketLab(t *testing.T) *searchLab {
 	cuts := 0
 	return newSearchLab(t, traceqltest.Set{
 		{{Trace: id, ID: [8]byte{1}, Start: now, End: now + 9, Resource: of("shop"), Attributes: attrs{{Key: "order.id", Value: int64(4711)}, {Key: "request", Value: strings.Repeat("e", 32)}}},
-			{Trace: id, ID: [8]byte{2}, Parent: [8]byte{1}, Start: now + 1, End: now + 2, Resource: of("pay"), Attributes: attrs{{Key: "card", Value: "secret-1"}, {Key: "retries", Value: "4711"}}}},
-		{{Trace: [16]byte{14: 0x47, 15: 0x11}, ID: [8]byte{3}, Start: now, End: now + 1, Resource: of("pay"), Attributes: attrs{{Key: "card", Value: "secret-2"}}}},
+			{Trace: id, ID: [8]byte{2}, Parent: [8]byte{1}, Start: now + 1, End: now + 2, Resource: of("pay"), Attributes: attrs{{Key: "card", Value: "secret-1"}, {Key: "retries", Value: "4711"},
+				{Key: "url.path", Value: "/parcels/PK-77120/label"}}}},
+		{{Trace: [16]byte{14: 0x47, 15: 0x11}, ID: [8]byte{3}, Start: now, End: now + 1, Resource: of("pay"), Attributes: attrs{{Key: "card", Value: "secret-2"}, {Key: "url.full", Value: "http://pay/?card=secret-3"}}}},
 	}, func() bool { cuts++; return cuts == 1 })
 }
 
@@ -317,6 +318,8 @@ func TestFindTraces(t *testing.T) {
 		id + "/144115188075855872;o=1":         "is " + id + ": " + id + " at 0200000000000000",
 		"144115188075855872":                   "is : " + id + " at 0200000000000000 span:id",
 		"trace_id=" + strings.Repeat("f", 32) + " linked_trace_id=" + id: "is " + id + ": " + id,
+		"Parcel #PK-7712":                     "is :",
+		"Parcel #pk-77120":                    "is : " + id + " at 0200000000000000 url.path",
 		"retries=4711":                        "is : " + id + " at 0200000000000000 span.retries",
 		"order_id=4711":                       "is : " + id + " at 0100000000000000 span.order.id span.retries",
 		`nothing") || has("4711`:              "is :",
@@ -338,6 +341,17 @@ func TestFindTraces(t *testing.T) {
 			}
 		}
 	}
+	// A long range is not searched for parts of URLs, and the answer says how to do that.
+	long := ticket("PK-77120")
+	long.Set("start", fmt.Sprint(traceqltest.Now-uint64(48*time.Hour)))
+	skipped := lab.ask("one process", "find", long, "")
+	if len(skipped.Traces) > 0 || skipped.URLQuery == "" {
+		t.Errorf("two days: %s", skipped.raw)
+	}
+	long.Set("q", skipped.URLQuery)
+	if a := lab.ask("one process", "search", long, ""); len(a.Traces) != 1 || a.Traces[0].TraceID != id {
+		t.Errorf("%s finds %s", skipped.URLQuery, a.raw)
+	}
 	if a := lab.ask("cluster", "find", url.Values{"text": {id}}, ""); a.TraceID != id {
 		t.Errorf("a trace of another time is not found by its ID: %s", a.raw)
 	}
@@ -357,7 +371,7 @@ func TestFindTraces(t *testing.T) {
 func TestFindHidden(t *testing.T) {
 	lab := ticketLab(t)
 	for api := range lab.apis {
-		for _, hidden := range []string{"secret-1", "secret-2", "card=secret-1"} {
+		for _, hidden := range []string{"secret-1", "secret-2", "card=secret-1", "secret-3"} {
 			if a := lab.ask(api, "find", ticket(hidden), "pay"); len(a.Traces) != 1 {
 				t.Errorf("%s: %s is not found by who may: %s", api, hidden, a.raw)
 			}

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -31,6 +32,12 @@ type Readings struct {
 
 // pair is key=value, key: value, or a member of an object in JSON.
 var pair = regexp.MustCompile(`(?s)^(?:"([^"]+)"\s*[=:]|([\pL_][\pL\pN_.\-/@ ]*?)\s*(?:=|:[\s\x{a0}]))\s*([^=].*)$`)
+
+// These find the number in a phrase: after a #, or after up to three words that say what it is.
+var (
+	afterHash  = regexp.MustCompile(`^[^/#]*#\s?([\w-]+)(?:[\s.,;:!?)][^#]*)?$`)
+	afterWords = regexp.MustCompile(`^(?:\pL+\.?\s+){1,3}([\w-]+)$`)
+)
 
 // Read says what a text may stand for.
 func Read(text string) Readings {
@@ -58,6 +65,7 @@ func Read(text string) Readings {
 		add(unquote(written))
 		add(written)
 		add(decimalSpan(bare))
+		add(idInPhrase(bare))
 		return r
 	}
 	key, value := m[1]+m[2], unwrap(m[3])
@@ -71,7 +79,42 @@ func Read(text string) Readings {
 	add(value) // logs and tickets may name a key differently than spans do
 	add(exact)
 	add(decimalSpan(value))
+	add(idInPhrase(value))
 	return r
+}
+
+// idInPhrase returns the ID in a text such as "Order #556677" or "invoice no. A-1042", or nothing.
+func idInPhrase(text string) string {
+	for _, phrase := range []*regexp.Regexp{afterHash, afterWords} {
+		if m := phrase.FindStringSubmatch(text); m != nil && isID(m[1]) {
+			return m[1]
+		}
+	}
+	return ""
+}
+
+// unescaped matches the values that a URL has as they are. Shorter ones, such as status codes, are in too many spans.
+var unescaped = regexp.MustCompile(`^[\w.~-]{4,128}$`)
+
+// isID reports whether a value is likely to stand for one thing, and not to be a word.
+func isID(value string) bool {
+	return unescaped.MatchString(value) && strings.ContainsAny(value, "0123456789")
+}
+
+// InURL returns the first value that looks like an ID, and the TraceQL condition for the spans whose URL has it as
+// a segment of its path or as the value of a parameter. Both are empty if there is no such value.
+func (r *Readings) InURL() (value, condition string) {
+	i := slices.IndexFunc(r.Conditions, func(h traceql.Has) bool { return isID(h.Value) })
+	if i < 0 {
+		return "", ""
+	}
+	value = r.Conditions[i].Value
+	pattern := strconv.Quote(`(?i).*[/=]` + regexp.QuoteMeta(value) + `([/?&#;.].*)?`)
+	var terms []string
+	for _, key := range append(slices.Clone(semconv.Target), "url.query") {
+		terms = append(terms, "span."+key+" =~ "+pattern)
+	}
+	return value, strings.Join(terms, " || ")
 }
 
 // decimalSpan returns the span ID that a long decimal number may be, or nothing.

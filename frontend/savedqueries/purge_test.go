@@ -12,7 +12,7 @@ import (
 func TestPurge(t *testing.T) {
 	s, hidden := New(&backendtest.Memory{}), time.Now()
 	for name, at := range map[string]time.Time{"earlier": hidden.Add(-time.Hour), "later": hidden.Add(time.Hour)} {
-		q, err := NewQuery(name, "{}", "", at)
+		q, err := NewQuery(name, View{Query: "{}"}, "", at)
 		if err == nil {
 			_, err = s.Save(t.Context(), "a", q, false)
 		}

@@ -56,7 +56,7 @@ func (s *Store) Save(ctx context.Context, t tenant.ID, q Query, replace bool) ([
 	return s.change(ctx, s.doc(t), func(all []Query) ([]Query, error) {
 		at := slices.IndexFunc(all, func(o Query) bool { return o.ID == q.ID })
 		switch {
-		case at >= 0 && (replace || all[at].Query == q.Query):
+		case at >= 0 && (replace || all[at].View == q.View):
 			all[at] = q
 		case at >= 0:
 			return nil, &frontend.Error{Code: http.StatusConflict, Msg: fmt.Sprintf("the team has another query named %q: choose another name, or replace it", all[at].Name)}

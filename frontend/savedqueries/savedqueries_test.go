@@ -27,7 +27,7 @@ func openStore(t *testing.T) backend.Store {
 }
 
 func named(t *testing.T, name string) Query {
-	q, err := NewQuery(name, "{ }", "", time.Now())
+	q, err := NewQuery(name, View{Query: "{ }"}, "", time.Now())
 	if err != nil {
 		t.Error(err)
 	}
@@ -99,7 +99,7 @@ func TestStoredQueries(t *testing.T) {
 		_, tag, _ := store.Read(t.Context(), "shop/state/queries", "")
 		all, err := New(store).Save(t.Context(), "shop", named(t, "other"), false)
 		if c.error == "" {
-			if err != nil || len(all) != 2 || all[0] != (Query{"7", "n", "{ }", "ann", 5}) {
+			if err != nil || len(all) != 2 || all[0] != (Query{"7", "n", View{Query: "{ }"}, "ann", 5}) {
 				t.Errorf("version 1: %v, %v", all, err)
 			}
 			continue

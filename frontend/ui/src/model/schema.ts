@@ -996,6 +996,8 @@ export interface components {
              */
             rawBytes: number;
             reason?: string;
+            /** @description `reasonBy` is who has changed the reason, if that was not `by`. */
+            reasonBy?: string;
             /** @description `service` and `name` are those of the root span, or empty if the trace has none. */
             service?: string;
             /** Format: int64 */
@@ -2002,6 +2004,8 @@ export interface components {
             /** @description `traceId` is set if the text names a stored trace, in any time range. That trace comes first in the list. */
             traceId?: string;
             traces: components["schemas"]["ListedTrace"][];
+            /** @description `urlQuery` is TraceQL for the spans that have the value inside their URL. It is set if those were not searched, because other spans have matched or the time range is longer than a day. */
+            urlQuery?: string;
             /** @description `value` is the value that found the traces or, if there are none, the first value that was tried. */
             value: string;
         };
@@ -3214,10 +3218,15 @@ export interface components {
         };
         /** @description `QueryRequest` is a query to save. */
         QueryRequest: {
+            /** @description `groupBy` is the field by whose values the spans are listed. */
+            groupBy?: string;
             name: string;
+            /** @description `query` is TraceQL. It is empty for all spans. */
             query: string;
             /** @description `replace` allows it to replace a query of the same name. */
             replace?: boolean;
+            /** @description `selection` is TraceQL for the spans that are compared with the others. */
+            selection?: string;
         };
         /** @description `ReleasecheckAnswer` is the result of a check. */
         ReleasecheckAnswer: {
@@ -3643,10 +3652,15 @@ export interface components {
             at: number;
             /** @description `by` is the user who saved the query, if known. `at` is the time of saving, in milliseconds since the Unix epoch. */
             by?: string;
+            /** @description `groupBy` is the field by whose values the spans are listed. */
+            groupBy?: string;
             /** @description `id` is derived from the name, ignoring case. */
             id: string;
             name: string;
+            /** @description `query` is TraceQL. It is empty for all spans. */
             query: string;
+            /** @description `selection` is TraceQL for the spans that are compared with the others. */
+            selection?: string;
         };
         /** @description `ServicemapApart` counts the probes or the waits of the current period. */
         ServicemapApart: {
@@ -5986,6 +6000,8 @@ export interface operations {
                 operation?: string;
                 /** @description TraceQL that selects spans, as a further condition. It cannot have a metrics function or `order by`. */
                 q?: string;
+                /** @description Stages of TraceQL that follow all other conditions, and so see only the spans that those select. */
+                narrow?: string;
                 /** @description Whether one span must meet all conditions, or each may hold anywhere in the trace. `service` and `operation` are always about one span. */
                 match?: "span" | "trace";
                 /** @description Attributes, as a JSON object of strings. `edge.client`, `edge.server` and `edge.connection_type` (`none` for direct calls) select the calls of an edge of the service graph. With these, `"error": "true"` means that the call failed at either end. */
@@ -7096,6 +7112,8 @@ export interface operations {
                 operation?: string;
                 /** @description TraceQL that selects spans, as a further condition. It cannot have a metrics function or `order by`. */
                 q?: string;
+                /** @description Stages of TraceQL that follow all other conditions, and so see only the spans that those select. */
+                narrow?: string;
                 /** @description Whether one span must meet all conditions, or each may hold anywhere in the trace. `service` and `operation` are always about one span. */
                 match?: "span" | "trace";
                 /** @description Attributes, as a JSON object of strings. `edge.client`, `edge.server` and `edge.connection_type` (`none` for direct calls) select the calls of an edge of the service graph. With these, `"error": "true"` means that the call failed at either end. */
