@@ -46,6 +46,10 @@ before(async () => {
     query('mailer', span('mailer', 5, 'process carts', ago - 2, 30, queue, sent), 5, 'SELECT * FROM carts WHERE id IN ($1)');
     span('audit', 5, 'process carts', ago - (recent ? 40 : 5), 30, queue, undefined, { links: [{ traceId: sent.traceId, spanId: sent.spanId }] });
   }
+  for (let i = 0; i < 4; i++) {
+    const request = span('lists', 2, 'GET /list', 600 + i, 200);
+    for (let k = 0; k < 25; k++) span('lists', 3, 'query', 600 + i, 1, { 'db.system.name': 'postgresql', 'server.address': 'rows', 'db.query.text': `SELECT * FROM rows WHERE id = ${k}` }, request);
+  }
   clew = await startClew();
   app = clew.ui + basePath;
   await clew.push({ resourceSpans });
@@ -154,4 +158,11 @@ test('a queue has the lag of each consumer, through parents and through links', 
   assert.match(mailer, /^mailer\s+\d+\s+2(\.00)?\ss/);
   await looksRight('queue');
   assert.deepEqual(complaints, []);
+});
+
+test('the details of a statement say how often one request runs it', async () => {
+  await page.goto(`${app}/dependency?name=rows&lookback=1h`);
+  await rows().first().getByRole('button').click();
+  assert.equal(await page.getByRole('table', { name: 'Endpoints' }).getByTitle('100 calls in 4 requests').innerText(), '25');
+  await looksRight('loop');
 });

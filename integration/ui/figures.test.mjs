@@ -97,7 +97,7 @@ async function services(range) {
   const truth = groups(requests, (s) => s.service);
   const rows = await tableOf(page.locator('table.health'));
   // A service that has fallen silent may keep its row.
-  assertSameKeys(groups(Object.values(rows).filter((row) => row.Calls !== '0 calls'), (row) => row.Service), truth);
+  assertSameKeys(groups(Object.values(rows).filter((row) => parseFloat(row.Calls) !== 0), (row) => row.Service), truth);
   for (const [name, spans] of Object.entries(truth)) {
     const row = rows[name];
     // A rate leaves out the time that has not passed yet.

@@ -152,7 +152,7 @@ test('200 services: by namespace, one namespace, only trouble, found, all', asyn
   assert.deepEqual(await namesIn(page), ['ledger-0', 'ledger-3', 'mail-0', oddNames[0], 'search-1', 'search-5']);
   await page.waitForFunction(() => document.querySelectorAll('.map-table tbody tr').length === 3);
   assert.deepEqual(await page.locator('.map-table .map-state').allTextContents(), ['failing', 'slower', 'gone']);
-  const minor = await page.locator('.map-box span.minor').evaluate((e) => getComputedStyle(e).color);
+  const minor = await page.locator('.map-box span.minor').first().evaluate((e) => getComputedStyle(e).color);
   const others = await page.locator('.map-table .map-state').evaluateAll((all) => all.map((e) => getComputedStyle(e).color));
   assert.ok(!others.includes(minor), 'only the minor incident is amber');
   await picture('trouble');

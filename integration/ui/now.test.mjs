@@ -159,6 +159,26 @@ test('with all pickers at 1360 pixels, the search box and the pickers are not cu
   assert.equal(await page.locator('.topbar :is(a, button, select, input, summary):visible').count(), 17);
 });
 
+test('the address of a page has its own namespaces, whatever the reader chose last', async () => {
+  const picker = page.getByRole('combobox', { name: 'Namespaces' });
+  await go('services');
+  await picker.selectOption('money');
+  await go('services');
+  assert.equal(await picker.inputValue(), '');
+  await page.goto(`${clew.ui}/`);
+  assert.equal(await picker.inputValue(), 'money');
+  await picker.selectOption('');
+});
+
+test('without a receiver, an incident says why it cannot be muted', async () => {
+  await go('services');
+  await page.locator('a[href*="/incident/"]').first().click();
+  await page.getByRole('button', { name: 'Mute…' }).press('Enter');
+  await page.getByRole('dialog').getByText('No route of ruler.receivers_file is for this tenant').waitFor();
+  await picture('no-mute');
+  assert.deepEqual(await axe(page), []);
+});
+
 test('the rare controls of the top bar are folded, and work by keyboard', async () => {
   await go('services');
   const menu = page.getByLabel('Theme and help');

@@ -80,7 +80,7 @@ for (const [user, seesBank] of [['ann', true], ['tim', false]]) {
     const shares = await page.locator('.statements .share').allInnerTexts();
     assert.deepEqual(shares.map(parseFloat), seesBank ? [50, 50] : []);
     assert.equal(await page.getByText('external services are hidden from you, except in the namespace cart').count(), seesBank ? 0 : 1);
-    assert.equal(await nav.getByRole('link', { name: 'Usage' }).count(), seesBank ? 1 : 0);
+    assert.equal(await nav.getByRole('link', { name: /^(Usage|Archive)$/ }).count(), seesBank ? 2 : 0);
 
     await nav.getByRole('link', { name: 'Models' }).click();
     await check((name) => `model_secret_of_${name}`);

@@ -105,3 +105,25 @@ test('a query of the team is deleted after a second press', async () => {
   await button('Delete for all').click();
   await list('Team').getByText('None.').waitFor();
 });
+
+test('a saved query keeps its grouping and its selection, and needs no filter', async () => {
+  await page.setViewportSize({ width: 1440, height: 900 });
+  await visit('ann', 'bank');
+  const [explore] = page.url().split('?');
+  const view = { by: 'span.plan', diff: '{ status = error }' };
+  await page.goto(`${explore}?${new URLSearchParams(view)}`);
+  await open();
+  for (const label of ['Save for me', 'Save for the team']) {
+    await page.getByLabel('Name for this query').fill('plans');
+    await button(label).click();
+  }
+  await list('Team').getByText('grouped by plan, selection: failed').waitFor();
+  await picture('grouped');
+  for (const title of ['Mine', 'Team']) {
+    await page.goto(`${explore}?${new URLSearchParams({ q: slow, by: 'name' })}`);
+    await open();
+    await list(title).getByText('plans').click();
+    await page.waitForURL((url) => url.searchParams.get('by') === view.by);
+    assert.deepEqual(Object.fromEntries(new URL(page.url()).searchParams), view);
+  }
+});

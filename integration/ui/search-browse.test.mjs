@@ -65,7 +65,7 @@ test('a click keeps or excludes a value of any type, and can be taken back', asy
     await counted(kept);
     await link(`Remove ${key} = `).click();
     await counted(traces(() => true));
-    assert.equal(new URL(f.page.url()).searchParams.get('q'), null);
+    assert.equal(new URL(f.page.url()).searchParams.get('narrow'), null);
 
     await link(`Without ${key} ${text}`).click();
     await counted(traces((plan) => plan !== value));
@@ -74,7 +74,7 @@ test('a click keeps or excludes a value of any type, and can be taken back', asy
   }
 });
 
-test('by keyboard, the conditions add up in the TraceQL and in the address', async () => {
+test('by keyboard, the conditions add up in the address, and the form stays as it is', async () => {
   await f.open('/search?service=shelf', { colorScheme: 'dark' });
   await counted(traces((_, n) => n % 2 === 0));
   await f.page.keyboard.press('v');
@@ -89,7 +89,9 @@ test('by keyboard, the conditions add up in the TraceQL and in the address', asy
   await f.page.reload();
   await counted([traceOf(2), traceOf(10)]);
   const excluded = ['status != error', '!(span."the \\"plan\\" \\\\ <b>" = -200)'].map((c) => ` | count_distinct(${c}) = 1 | { ${c} }`);
-  assert.equal(await f.page.getByLabel('TraceQL').inputValue(), `{ resource.service.name = "shelf" }${excluded.join('')}`);
+  assert.equal(new URL(f.page.url()).searchParams.get('narrow'), `{ }${excluded.join('')}`);
+  assert.equal(await f.page.getByRole('combobox', { name: 'Service', exact: true }).inputValue(), 'shelf');
+  assert.equal(await f.page.getByLabel('TraceQL').count(), 0);
   assert.deepEqual(await axe(f.page), []);
 });
 

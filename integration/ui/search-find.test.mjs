@@ -6,7 +6,7 @@ import { basePath, startClew } from './lib/clew.mjs';
 import { fixture } from './lib/fixture.mjs';
 import { one } from './lib/search-traces.mjs';
 
-const [order, old, odd, arabic] = ['0de1', '01d0', '0dd1', 'a2ab'].map((id) => id.padEnd(32, '7'));
+const [order, old, odd, arabic, recent, older] = ['0de1', '01d0', '0dd1', 'a2ab', 'cc01', 'cc02'].map((id) => id.padEnd(32, '7'));
 const spanOf = (trace, n) => `${trace.slice(0, 4)}c4a26e00000${n}`;
 const charge = spanOf(order, 2);
 const uuid = '123e4567-e89b-12d3-a456-426614174abc';
@@ -19,6 +19,9 @@ const f = fixture(async (clew) => {
   await span(order, 'till', 1, 'POST /order');
   await span(order, 'cards', 2, 'Charge', { attributes: [text('request.id', uuid), { key: 'order.id', value: { intValue: '90210471' } }, text('user name', 'a b'), text('a=b', 'c')] });
   await span(old, 'till', 1, 'POST /refund', { ago: 3 * 86400e3, attributes: [text('refund', 'ref-88')] });
+  for (const [trace, ago] of [[recent, 60_000], [older, 3 * 86400e3]]) {
+    await span(trace, 'depot', 1, 'POST /parcel', { ago, attributes: [text('parcel', '556677'), text('url.path', `/labels/L-${trace.slice(0, 4)}/print`)] });
+  }
   await span(odd, long, 1, 'GET /' + 'path/'.repeat(60), { status: { code: 2 } });
   await span(odd, 'שירות-תשלום', 2, 'עיבוד הזמנה 123', { events: [{ name: 'retry', attributes: [text('of order', '90210471')] }] });
   await span(arabic, 'خدمة-الدفع', 1, 'معالجة الطلب رقم ١٢٣ من /checkout');
@@ -130,6 +133,23 @@ test('it looks further back by itself, reads no time twice, and says so', async 
   await page.unrouteAll();
   await page.goto(`${f.clew.ui}/search?find=${uuid}&start=${(Date.now() - 7200e3) * 1000}&end=${(Date.now() - 3600e3) * 1000}`);
   await onlyRows(order);
+});
+
+test('an ID is found in a phrase and inside a URL, and older traces are offered', async () => {
+  await open('/search?lookback=1h');
+  await paste('Parcel #556677');
+  await onlyRows(recent);
+  await picture('further');
+  assert.deepEqual(await axe(page), []);
+  await page.getByRole('link', { name: 'Search the last 7 days' }).click();
+  await onlyRows(recent, older);
+
+  await open('/search?lookback=1h&find=L-cc01');
+  await onlyRows(recent);
+  await paste('L-cc02');
+  await page.getByText('Searched: last 30 days.').waitFor();
+  await page.getByRole('link', { name: 'Look for it inside URLs' }).click();
+  await onlyRows(older);
 });
 
 test('the form takes values alone and odd keys, and Explore gets the same search', async () => {

@@ -6,10 +6,26 @@ import { axe } from './lib/axe.mjs';
 import { basePath } from './lib/clew.mjs';
 import { big, fixture, odd } from './lib/fixture.mjs';
 import { startProxy } from './lib/proxy.mjs';
+import { one } from './lib/search-traces.mjs';
 
 const f = fixture();
 
 describe('states', () => {
+  test('a name of 900 characters leaves room for the details, and a call names its peer', async () => {
+    const [trace, id, name] = ['1096'.padEnd(32, '0'), '1'.repeat(16), 'SELECT a, '.repeat(90)];
+    await f.clew.push(one(trace, 'reports', { id, name, kind: 3, ago: 4 * 86400e3, ms: 3 * 86400e3, attributes: [{ key: 'server.address', value: { stringValue: 'pg-1' } }] }));
+    for (const [viewport, least] of [[{ width: 1280, height: 720 }, 350], [{ width: 390, height: 844 }, 150]]) {
+      await f.open(`/trace/${trace}?span=${id}`, { viewport });
+      const body = await f.page.getByRole('group', { name: 'Details', exact: true }).boundingBox();
+      if (process.env.PICTURES) await f.page.screenshot({ path: `${process.env.PICTURES}/trace-long-name-${viewport.width}.png` });
+      assert.ok(body.height >= least, `${body.height} pixels`);
+      assert.ok((await f.rows().locator('.peer').boundingBox()).width > 30);
+      await f.page.getByText('Whole name').click();
+      assert.equal(await f.page.locator('.detail-name pre').textContent(), name);
+      assert.deepEqual(await axe(f.page), []);
+    }
+  });
+
   test('a trace that is not there', async () => {
     await f.open(`/trace/${'1'.padStart(32, '0')}`);
     await f.page.getByRole('heading', { name: 'No spans of this trace are stored' }).waitFor();

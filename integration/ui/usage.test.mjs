@@ -67,6 +67,18 @@ test('a trace is archived, listed and released', async () => {
   await page.getByRole('link', { name: 'the archive' }).click();
   const row = await region('Archived traces').getByRole('row').last().innerText();
   for (const text of ['POST /checkout', hostile, 'Ann']) assert.ok(row.includes(text), row);
+  await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Archive' }).and(page.locator('[aria-current=page]')).waitFor();
+
+  await button(`Edit or release ${traceID(1)}`).click();
+  await page.getByLabel('Reason').fill(' ');
+  await button('Save').click();
+  await page.getByText('Enter a reason, or cancel.').waitFor();
+  await page.getByLabel('Reason').fill('audit');
+  await page.getByLabel('Your name').fill('Bob');
+  await button('Save').click();
+  await region('Archived traces').getByRole('row', { name: /audit changed by Bob Ann/ }).waitFor();
+  await inspect('archive');
+
   await button(`Edit or release ${traceID(1)}`).click();
   await button('Release…').click();
   await button('Release').click();

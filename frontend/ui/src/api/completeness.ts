@@ -1,3 +1,5 @@
+import { sentence } from '../model/format';
+
 /** The parsed Clew-Completeness header, which says what a response is missing. */
 export interface Completeness {
   planned: number;
@@ -34,10 +36,7 @@ export function parseCompleteness(header: string | null): Completeness | null {
 }
 
 /** Describes the missing data for the user. */
-export function incompleteText(c: Completeness): string {
-  const text = incompleteClauses(c).join('; ');
-  return `${text[0].toUpperCase()}${text.slice(1)}.`;
-}
+export const incompleteText = (c: Completeness): string => sentence(incompleteClauses(c).join('; '));
 
 export const timeoutClause = 'the query ran out of time, so choose a shorter time range';
 

@@ -4,6 +4,7 @@ import { apiURL, currentEnvironment } from '../state/router';
 import { endSession } from '../state/session';
 import { createStore } from '../state/store';
 import { environmentParam, takesEnvironment } from '../model/environments';
+import { sentence } from '../model/format';
 import { parseCompleteness, type Completeness } from './completeness';
 
 /** An API response, with its completeness. */
@@ -91,5 +92,3 @@ function errorText(body: string): string {
     return body.length < 500 && !/^\s*</.test(body) ? body.trim() : '';
   }
 }
-
-const sentence = (text: string): string => (text ? `${text[0].toUpperCase()}${text.slice(1)}.` : '');

@@ -6,7 +6,7 @@ import { getJSON, getText, parseJSON, type Answer } from './http';
 function conditionParams(q: SummaryQuery): (string | undefined)[][] {
   const { tags: attributes, failed } = withoutErrorsOnly(q.attributes ?? {});
   const tags = Object.keys(attributes).length > 0 ? JSON.stringify(attributes) : '';
-  const asked = Object.entries({ service: q.service, operation: q.operation, minDuration: q.durationMin, maxDuration: q.durationMax, tags, q: q.q, match: q.anywhere ? 'trace' : '' });
+  const asked = Object.entries({ service: q.service, operation: q.operation, minDuration: q.durationMin, maxDuration: q.durationMax, tags, q: q.q, narrow: q.narrow, match: q.anywhere ? 'trace' : '' });
   return [...asked, ['failed', failed ? 'true' : ''], ...(q.values ?? []).map((v) => ['value', v])];
 }
 

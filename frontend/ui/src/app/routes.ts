@@ -6,6 +6,8 @@ export interface Route {
   pattern: string;
   /** Entry in the main navigation, if it has one. */
   nav?: string;
+  /** Whether the entry is left out where the top bar has no room for it. The top bar's menu has it too. */
+  yields?: boolean;
   /** The navigation entry to highlight, for a page that has none of its own. */
   within?: string;
   /** The key that opens the page when pressed after g. */
@@ -59,7 +61,7 @@ export const routes: Route[] = [
   { pattern: '/compare', single: true, hides: attributes, load: () => import('../pages/compare') },
   { pattern: '/upload', single: true, load: () => import('../pages/upload') },
   { pattern: '/usage', nav: 'Usage', key: 'u', timed: true, whole: 'All stored', coversAll: 'Usage covers all environments.', needsAllNamespaces: true, load: () => import('../pages/usage') },
-  { pattern: '/archive', within: '/usage', coversAll: 'The archive has the traces of all environments.', load: () => import('../pages/archive') },
+  { pattern: '/archive', nav: 'Archive', key: 'h', yields: true, needsAllNamespaces: true, coversAll: 'The archive has the traces of all environments.', load: () => import('../pages/archive') },
   { pattern: '/trace/:id', single: true, load: () => import('../pages/trace') },
 ];
 

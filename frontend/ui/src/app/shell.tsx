@@ -48,7 +48,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
         </a>
         <nav aria-label="Main">
           {listed.map((r) => (
-            <a key={r.pattern} href={rangeHref(r.pattern)} aria-current={match(r.pattern, path) ? 'page' : r.pattern === within || undefined}>{r.nav}</a>
+            <a key={r.pattern} class={r.yields ? 'yields' : undefined} href={rangeHref(r.pattern)} aria-current={match(r.pattern, path) ? 'page' : r.pattern === within || undefined}>{r.nav}</a>
           ))}
         </nav>
         <div class="scope">
@@ -58,10 +58,15 @@ export function Shell({ children }: { children: ComponentChildren }) {
           {timed && <RangePicker whole={whole} />}
         </div>
         <PasteBox />
-        <Menu label="Theme and help" head={<Icon name="more" />}>
+        <Menu label="More pages, theme and help" head={<Icon name="more" />}>
           <MenuButton icon={theme === 'dark' ? 'sun' : 'moon'} label={theme === 'dark' ? 'Light theme' : 'Dark theme'} onClick={toggleTheme} />
           <MenuButton icon="help" label="Keyboard shortcuts" onClick={() => setHelp(true)} />
           <a href={`${manual}#readme`} target="_blank" rel="noreferrer"><Icon name="book" />Manual</a>
+          <div class="menu-pages">
+            {listed.filter((r) => r.yields).map((r) => <a key={r.pattern} href={href(r.pattern)}>{r.nav}</a>)}
+            <a href={href('/compare')}>Compare two traces</a>
+            <a href={href('/upload')}>Open a trace file</a>
+          </div>
         </Menu>
         <AccountMenu />
         <ChosenTenant />

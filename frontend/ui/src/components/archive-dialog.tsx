@@ -25,6 +25,7 @@ export function ArchiveDialog({ id, entry, readOnly, onChange, close }: Props) {
   const [busy, setBusy] = useState(false);
   const [releasing, setReleasing] = useState(false);
   const [error, setError] = useState<string>();
+  const [lacksReason, setLacksReason] = useState(false);
   useEffect(() => dialog.current!.showModal(), []);
   const send = (request: Promise<Archive>, done: string): void => {
     setBusy(true);
@@ -35,7 +36,10 @@ export function ArchiveDialog({ id, entry, readOnly, onChange, close }: Props) {
   };
   const submit = (e: Event): void => {
     e.preventDefault();
-    if (!readOnly && !busy && !releasing) send(archiveTrace(id, reason, by), 'Archived the trace');
+    if (readOnly || busy || releasing) return;
+    // The server takes an empty reason for none, and would keep the old one.
+    if (entry && !reason.trim()) setLacksReason(true);
+    else send(archiveTrace(id, reason, by), entry ? 'Changed the reason' : 'Archived the trace');
   };
   return (
     <dialog ref={dialog} class="archive-dialog" aria-labelledby="archive-title" onClose={close}>
@@ -49,7 +53,7 @@ export function ArchiveDialog({ id, entry, readOnly, onChange, close }: Props) {
             </p>
             {readOnly ? <>{entry?.reason && <p>Reason: <bdi>{entry.reason}</bdi></p>}<p class="quiet">You cannot change the archive: {readOnly}.</p></> : (
               <>
-                <Field id="archive-reason" label="Reason">
+                <Field id="archive-reason" label="Reason" error={lacksReason && !reason.trim() ? 'Enter a reason, or cancel.' : undefined}>
                   {(control) => <input {...control} autofocus maxLength={500} value={reason} placeholder="Incident 42: double charge" onInput={(e) => setReason(e.currentTarget.value)} />}
                 </Field>
                 {!account && (

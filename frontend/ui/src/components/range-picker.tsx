@@ -3,8 +3,8 @@ import { refresh, setRange, useChosenRange, useRange } from '../state/range';
 import { present } from '../model/clock';
 import { lookbackWords, parseLookback } from '../model/durations';
 import { zoneName } from '../model/local-time';
-import { centred, fixedRange, localTime, rangeWords, shifted, zoomedOut, type TimeRange } from '../model/time-range';
-import { parseTimestamp } from '../model/timestamp';
+import { fixedRange, localTime, rangeWords, shifted, zoomedOut, type TimeRange } from '../model/time-range';
+import { parseTimestamp, rangeOfText } from '../model/timestamp';
 import { useCopy } from './copy-button';
 import { Field } from './field';
 import { Icon } from './icon';
@@ -12,9 +12,6 @@ import { IconButton } from './icon-button';
 import { Menu, MenuButton } from './menu';
 
 const lookbacks = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '14d'];
-
-/** The length of the range around a pasted timestamp, in milliseconds. */
-const around = 30 * 60e3;
 
 const upper = (s: string): string => s[0].toUpperCase() + s.slice(1);
 
@@ -75,16 +72,14 @@ function CustomRange({ range, close }: { range: TimeRange; close: () => void }) 
   const [ends, setEnds] = useState<(number | string)[]>([range.from, range.to]);
   const [submitted, setSubmitted] = useState(false);
   useEffect(() => dialog.current!.showModal(), []);
-  const middle = pasted.trim() ? parseTimestamp(pasted, present()) : undefined;
-  const [from, to] = ends.map((end) => (typeof end === 'string' ? parseTimestamp(end, present()) : end));
+  const middle = pasted.trim() ? rangeOfText(pasted, present()) : undefined;
+  const [from, to] = ends.map((end, i) => (typeof end === 'string' ? parseTimestamp(end, present(), i ? 'end' : 'start') : end));
   const errors = [middle, from, Number(from) >= Number(to) ? 'The end must be after the start.' : to].map((m) => (typeof m === 'string' ? m : undefined));
   const shownErrors = submitted ? errors : [];
   const paste = (text: string): void => {
     setPasted(text);
-    const at = parseTimestamp(text, present());
-    if (typeof at === 'string') return;
-    const r = centred(at, around);
-    setEnds([r.from, r.to]);
+    const r = rangeOfText(text, present());
+    if (typeof r !== 'string') setEnds([r.from, r.to]);
   };
   const edit = (i: number, text: string): void => {
     setPasted('');
@@ -102,7 +97,7 @@ function CustomRange({ range, close }: { range: TimeRange; close: () => void }) 
     <dialog ref={dialog} class="custom-range" aria-label="Custom range" onClose={close}>
       <form onSubmit={submit}>
         <Field id="range-around" label="Around a timestamp" error={shownErrors[0]}>
-          {(control) => <input {...control} type="text" autocomplete="off" placeholder="Paste a date and time, or Unix time" value={pasted} onInput={(e) => paste(e.currentTarget.value)} />}
+          {(control) => <input {...control} type="text" autocomplete="off" placeholder="A log’s time, a date, or yesterday 2pm" value={pasted} onInput={(e) => paste(e.currentTarget.value)} />}
         </Field>
         {ends.map((end, i) => (
           <Field key={i} id={`range-${i}`} label={i ? 'To' : 'From'} error={shownErrors[i + 1]}>

@@ -1,23 +1,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countedQuery, excluding, keeping, ofOneSpan, removable, withoutCommonStart } from './browse';
+import { countedQuery, excluding, keeping, removable, searchOfPasted, withoutCommonStart } from './browse';
 import { otherSpans } from './own-service';
-import { emptyForm, type SearchForm } from './search-form';
+import { readAddress, writeAddress } from './search-address';
+import { checkForm, emptyForm, type SearchForm } from './search-form';
+import { searchTraceQL } from './search-traceql';
 import { without } from './traceql-query';
 
 const form = (fields: Partial<SearchForm>): SearchForm => ({ ...emptyForm, ...fields });
 
-test('a value narrows the spans that a search matches', () => {
-  const kept = (fields: Partial<SearchForm>, traceQL: string) => {
-    const search = ofOneSpan(form(fields), traceQL, false)!;
-    return { ...search, q: keeping(search.q, '.a = 1') };
+test('a chosen value follows the conditions of the form, and leaves its fields as they are', () => {
+  const traceQLOf = (search: SearchForm): string => {
+    assert.deepEqual(readAddress(writeAddress(search)).form, search);
+    return searchTraceQL(checkForm(search, 1e12).query!, []);
   };
-  assert.deepEqual(kept({ service: 'web' }, 'unused'), form({ service: 'web', q: '{ .a = 1 }', sameSpan: true }));
-  assert.equal(kept({}, otherSpans).q, '{ !(resource.service.name = "clew") && .a = 1 }');
-  assert.equal(kept({ q: '{ .b || .c } with (most_recent=true) // why' }, 'unused').q, '{ (.b || .c) && .a = 1 }');
-  const anywhere = { service: 'web', tags: 'error=true', lookback: '3h' };
-  assert.deepEqual(kept(anywhere, '{ .s } && { .e }'), form({ q: '{ .s } && { .e } | { .a = 1 }', sameSpan: true, lookback: '3h' }));
-  assert.equal(ofOneSpan(form(anywhere), '', false), null);
+  const web = '{ resource.service.name = "web" }';
+  assert.equal(traceQLOf(form({ service: 'web', narrow: keeping('', '.a = 1') })), `${web.slice(0, -2)} && .a = 1 }`);
+  assert.equal(traceQLOf(form({ service: 'web', narrow: excluding('', 'name = "x"') })), `${web} | { } | count_distinct(name != "x") = 1 | { name != "x" }`);
+  assert.equal(traceQLOf(form({ service: 'web', tags: 'a=b', narrow: '{ .c }' })), `${web} && { .a = "b" } | { .c }`);
+  const pasted = searchOfPasted(form({ tags: '"Order #4711"', lookback: '7d' }), '{ has("4711") }');
+  assert.deepEqual(pasted, form({ tags: '4711', lookback: '7d' }));
+  assert.equal(traceQLOf({ ...pasted, narrow: '{ .c }' }), '{ has("4711") && .c }');
 });
 
 test('each condition can be taken back, whatever its text', () => {

@@ -1,24 +1,14 @@
 // Changes a search when the user keeps or excludes a value of an attribute.
 import { otherSpans } from './own-service';
-import { checkForm, emptyForm, sameSpanMatters, timeOf, type SearchForm } from './search-form';
+import { checkForm, timeOf, type SearchForm } from './search-form';
+import { formOfTraceQL } from './search-traceql';
 import type { SummaryQuery } from './summaries';
 import { spanset } from './traceql';
 import { conditionsOf, narrow, queryParts, without } from './traceql-query';
 import { spell, splitAt, words } from './traceql-tokens';
 
-/** Returns a search for the same spans, in which one span must meet all conditions. Only such a search is narrowed by
- * one more condition. traceQL is the whole search. Returns null if it is needed and unknown. */
-export function ofOneSpan(form: SearchForm, traceQL: string, isPasted: boolean): SearchForm | null {
-  // Without any of these, only the TraceQL says that Clew's own spans are left out.
-  const selectsSpans = [form.service, form.operation, form.tags, form.q].some((text) => text.trim());
-  const needsOneSpan = form.sameSpan || !sameSpanMatters(form);
-  if (selectsSpans && needsOneSpan && !isPasted) return { ...form, sameSpan: true };
-  return asTraceQL(form, traceQL);
-}
-
-/** Returns a search whose conditions are all in q, or null if its TraceQL is unknown. */
-export const asTraceQL = (form: SearchForm, traceQL: string): SearchForm | null =>
-  (traceQL ? { ...emptyForm, ...timeOf(form), limit: form.limit, sameSpan: true, q: traceQL } : null);
+/** Returns the search for the same spans as pasted text has found. traceQL is what that text was read as. */
+export const searchOfPasted = (form: SearchForm, traceQL: string): SearchForm => ({ ...formOfTraceQL(traceQL), ...timeOf(form), limit: form.limit });
 
 /** Narrows a query to the spans that meet a condition. */
 export const keeping = (q: string, condition: string): string => narrow(queryParts(q).spans, spanset(condition));

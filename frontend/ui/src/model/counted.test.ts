@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countedParams, differenceWords, listedWords, spansRequest, type CountedSpans } from './counted';
+import { countedParams, differenceWords, headingOfCount, listedWords, spansRequest, type CountedSpans } from './counted';
 import { readSubject, serviceSubject, subjectAddress } from './subject';
 
 const time = { start: 60_000, end: 120_000 };
@@ -50,4 +50,9 @@ test('a count selects the role that it has counted', () => {
   assert.equal(roleOf({ subject: repeats, only: { group: 'a' } }), undefined);
   assert.equal(roleOf({ subject: repeats, only: { group: 'a', probes: 'true' } }), 'probe');
   assert.equal(roleOf({ only: { service: 'cart', role: 'wait' } }), 'wait');
+});
+
+test('a heading keeps the case of what the spans say', () => {
+  for (const text of ['java.lang.NullPointerException', 'select * from carts', 'getUser in cart', 'calls.list in phone', 'timeout']) assert.equal(headingOfCount(text), text);
+  assert.deepEqual(['calls', 'calls from web to cart', 'failed requests of the incident'].map(headingOfCount), ['Calls', 'Calls from web to cart', 'Failed requests of the incident']);
 });

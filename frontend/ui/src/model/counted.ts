@@ -136,3 +136,9 @@ export function differenceWords(found: Found, claim: Claim | undefined, query: U
   if (claim.count < found.spans) return `${said}. More spans have arrived since${query.has('caller') ? ', or calls were repeated: the map counts those once' : ''}.`;
   return `${said}. The others were counted when they arrived, and retention or a deletion has removed them since.`;
 }
+
+/** The words with which the pages begin to describe their counts. */
+const ownWords = /^(calls|spans|messages|requests|model calls|slow calls)(,|$| (of|from|in|that|with|without) )|^[a-z ]+ of the incident$/;
+
+/** Returns the description of a count as a heading. It may also be a name, an exception or a statement, which keep their case. */
+export const headingOfCount = (what: string): string => (ownWords.test(what) ? what[0].toUpperCase() + what.slice(1) : what);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { changeValues, clockRange, formatCalls, formatCallsBefore } from './figures';
+import { busiestOf, changeValues, clockRange, formatCalls, formatCallsBefore, formatCallsIn } from './figures';
 
 test('the end of a range names its day if that is not the day of the start', () => {
   const at = (day: number, hour: number, second = 0) => new Date(2026, 11, day, hour, 0, second).getTime();
@@ -18,6 +18,16 @@ test('below one call a second, calls are counted, and the previous period has th
   assert.equal(formatCallsBefore(within(100, 150), within(100, 0)), '150 calls');
   assert.equal(formatCallsBefore(within(100, 50), within(100, 150)), '0.5/s');
   assert.equal(formatCallsBefore(within(30, 15), within(100, 50)), '≈50 calls');
+});
+
+test('a column has one unit', () => {
+  const column = (...counts: number[]): string[] => {
+    const rows = counts.map((calls) => ({ calls, rate: calls / 3600 }));
+    return rows.map((row) => formatCallsIn(row, busiestOf(rows)));
+  };
+  assert.deepEqual(column(5760, 2107, 1, 0), ['1.6/s', '0.59/s', '0.00028/s', '0/s']);
+  assert.deepEqual(column(900, 1, 0), ['900 calls', '1 call', '0 calls']);
+  assert.equal(formatCallsBefore({ calls: 36, rate: 0.01 }, { calls: 72, rate: 0.02 }, 1.6), '0.01/s');
 });
 
 test('a percentile is marked as an estimate, and a mean is not', () => {

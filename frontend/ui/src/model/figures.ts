@@ -23,9 +23,15 @@ type Calls = { calls: number; rate: number };
 /** "3.1/s", or below one call a second the count: "1 call". */
 export const formatCalls = ({ calls, rate }: Calls, unit = '/s'): string => (rate < 1 ? plural(calls, 'call') : formatNumber(rate) + unit);
 
-/** Formats the calls of the previous period in the unit of now. If spans cover only a part of it, their count is scaled up. */
-export function formatCallsBefore(before: Calls, now: Calls): string {
-  if (now.rate >= 1) return `${formatNumber(before.rate)}/s`;
+/** Returns the highest rate of a column. It chooses the unit of all its rows, so that they can be compared. */
+export const busiestOf = (column: readonly Calls[]): number => column.reduce((most, c) => Math.max(most, c.rate), 0);
+
+/** Formats calls in the unit of their column. */
+export const formatCallsIn = ({ calls, rate }: Calls, busiest: number): string => (busiest < 1 ? plural(calls, 'call') : `${formatNumber(rate)}/s`);
+
+/** Formats the calls of the previous period in the unit of now, or of its column. If spans cover only a part of it, their count is scaled up. */
+export function formatCallsBefore(before: Calls, now: Calls, busiest = now.rate): string {
+  if (busiest >= 1) return formatCallsIn(before, busiest);
   const scaled = before.rate * now.calls / now.rate;
   return before.calls < 0.9 * scaled ? `≈${plural(Math.round(scaled), 'call')}` : plural(before.calls, 'call');
 }

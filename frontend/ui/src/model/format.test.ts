@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { formatAgo, formatDuration, formatEstimate, formatTimeExact, groupDigits } from './format';
+import { formatAgo, formatDuration, formatEstimate, formatTimeExact, groupDigits, sentence } from './format';
 
 test('durations', () => {
   const cases: [number, string][] = [
@@ -32,4 +32,9 @@ test('an estimate claims three digits', () => {
 
 test('digits are grouped', () => {
   assert.deepEqual([groupDigits(7), groupDigits(1234), groupDigits(1234567)], ['7', '1\u2009234', '1\u2009234\u2009567']);
+});
+
+test('a sentence does not change the name with which it begins', () => {
+  assert.deepEqual(['ask for less', 'namespace-restricted users cannot', 'ruler.stored.enabled is false', 'http_route is no label', 'groupBy: empty', ''].map(sentence),
+    ['Ask for less.', 'Namespace-restricted users cannot.', 'ruler.stored.enabled is false.', 'http_route is no label.', 'groupBy: empty.', '']);
 });

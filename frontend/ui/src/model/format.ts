@@ -68,3 +68,7 @@ export const formatShare = (x: number): string => (x > 0 && x < 0.005 ? '<1 %' :
 
 /** "1 span", "2 spans". */
 export const plural = (n: number, one: string, many = one + 's'): string => `${groupDigits(n)} ${n === 1 ? one : many}`;
+
+/** Makes a sentence of a message from the server. One that begins with a name, such as `ruler.stored.enabled` or
+ * `groupBy`, keeps the case of that. */
+export const sentence = (text: string): string => text && `${text.replace(/^[a-z](?=[a-z'-]*[,:;]?(\s|$))/, (first) => first.toUpperCase())}.`;

@@ -8,7 +8,7 @@ import { defaultLookback } from './time-range';
 export type Scale = 'log' | 'linear';
 
 /** The search page's URL state. Parameters have the same names as in the Jaeger UI, so that its links work here.
- * find, value, q, match, sort, scale and values are Clew's additions. Without match=trace, one span must meet all conditions,
+ * find, value, q, narrow, match, sort, scale and values are Clew's additions. Without match=trace, one span must meet all conditions,
  * as in Jaeger. */
 export interface SearchAddress {
   form: SearchForm;
@@ -42,6 +42,7 @@ export function readAddress(p: URLSearchParams, usual = defaultLookback): Search
     minDuration: text('minDuration'),
     maxDuration: text('maxDuration'),
     q: text('q'),
+    narrow: text('narrow'),
     sameSpan: false,
     // Jaeger writes both the lookback and the absolute times. The absolute times take precedence, so that a link
     // shows what its sender saw.
@@ -53,7 +54,7 @@ export function readAddress(p: URLSearchParams, usual = defaultLookback): Search
     form.start = backFrom(end, lookback);
   }
   const find = text('find');
-  if (find) Object.assign(form, { service: '', operation: '', minDuration: '', maxDuration: '', q: '', tags: pastedAsTags(find) });
+  if (find) Object.assign(form, { service: '', operation: '', minDuration: '', maxDuration: '', q: '', narrow: '', tags: pastedAsTags(find) });
   // Where the choice makes no difference yet, the conditions that the user adds may hold anywhere.
   form.sameSpan = text('match') === 'span' || (text('match') !== 'trace' && sameSpanMatters(form));
   const { ids, spans } = readTraces(p);
@@ -116,7 +117,7 @@ export function writeAddress(form: SearchForm, view?: { sort: Sort; scale: Scale
   put('service', form.service.trim());
   put('operation', form.operation.trim());
   const tags = parseTags(form.tags);
-  const alone = ![form.service, form.operation, form.minDuration, form.maxDuration, form.q].some((v) => v.trim());
+  const alone = ![form.service, form.operation, form.minDuration, form.maxDuration, form.q, form.narrow].some((v) => v.trim());
   if (alone && view?.find && form.tags === pastedAsTags(view.find)) put('find', view.find);
   else if ('error' in tags) put('tags', form.tags);
   else if (Object.keys(tags.tags).length === 0 && tags.values.length === 1 && alone) put('find', tags.values[0]);
@@ -127,6 +128,7 @@ export function writeAddress(form: SearchForm, view?: { sort: Sort; scale: Scale
   put('minDuration', form.minDuration.trim());
   put('maxDuration', form.maxDuration.trim());
   put('q', form.q.trim());
+  put('narrow', form.narrow);
   if (form.sameSpan !== sameSpanMatters(form)) p.set('match', form.sameSpan ? 'span' : 'trace');
   p.set('lookback', form.lookback);
   if (form.lookback === 'custom') {

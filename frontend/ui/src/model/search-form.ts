@@ -15,6 +15,8 @@ export interface SearchForm {
   maxDuration: string;
   /** TraceQL that selects spans, for the conditions from Explore that the other fields cannot express. */
   q: string;
+  /** The stages of TraceQL that follow all other conditions. Frequent values writes and shows them, and no field does. */
+  narrow: string;
   /** Whether one span must meet all conditions. Otherwise each may hold anywhere, and the durations are the trace's. */
   sameSpan: boolean;
   /** "1h": relative to now; "custom": start and end. */
@@ -26,7 +28,7 @@ export interface SearchForm {
 }
 
 export const emptyForm: SearchForm = {
-  service: '', operation: '', tags: '', minDuration: '', maxDuration: '', q: '', sameSpan: false,
+  service: '', operation: '', tags: '', minDuration: '', maxDuration: '', q: '', narrow: '', sameSpan: false,
   lookback: defaultLookback, start: null, end: null, limit: '100',
 };
 
@@ -89,6 +91,7 @@ export function checkForm(f: SearchForm, now: number): Checked {
       durationMin: min ? apiDuration(f.minDuration) : '',
       durationMax: max ? apiDuration(f.maxDuration) : '',
       q: f.q.trim(),
+      ...(f.narrow && { narrow: f.narrow }),
       anywhere: !f.sameSpan,
       limit,
     },
@@ -125,6 +128,7 @@ export function formWords(f: SearchForm): string {
   if (f.maxDuration) parts.push(`at most ${f.maxDuration}`);
   if (f.q) parts.push(isolated(usersPart(f.q) || f.q));
   if (f.sameSpan && sameSpanMatters(f)) parts.push('in the same span');
+  if (f.narrow) parts.push('narrowed by frequent values');
   parts.push(rangeWords(f));
   return parts.join(', ');
 }

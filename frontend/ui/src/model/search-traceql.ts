@@ -13,6 +13,7 @@ type Conditions = Omit<SummaryQuery, 'startMin' | 'limit'>;
  * Returns '' for the tags edge.* and span.role in alert links, which only the server can translate. */
 export function searchTraceQL(q: Conditions, found: FoundValue[], failed = failedCondition(true)): string {
   if (Object.keys(q.attributes ?? {}).some((key) => key.startsWith('edge.') || key === 'span.role')) return '';
+  if (q.narrow) return narrow(searchTraceQL({ ...q, narrow: '' }, found, failed), q.narrow);
   const operation = [
     q.service === 'unknown-service' ? `(${ofService(q.service)} || !(resource.service.name != ""))` : q.service ? ofService(q.service) : '',
     q.operation ? `(name = ${quote(q.operation)} || span:operation = ${quote(q.operation)})` : '',

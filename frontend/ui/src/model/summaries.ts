@@ -29,6 +29,8 @@ export interface SummaryQuery extends ListQuery {
   values?: string[];
   /** TraceQL that selects spans, as one more condition. */
   q?: string;
+  /** Stages of TraceQL that follow all other conditions. */
+  narrow?: string;
   /** Lets each condition hold in another span, and makes the durations those of the whole trace. */
   anywhere?: boolean;
 }

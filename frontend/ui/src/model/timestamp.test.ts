@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fixedRange, rangeUpTo, rangeWords, shifted, sinceStart, zoomedOut } from './time-range';
-import { parseTimestamp } from './timestamp';
+import { parseTimestamp, rangeOfText } from './timestamp';
 
 process.env.TZ = 'Europe/Berlin';
 const at = Date.parse('2026-03-04T13:05:06Z');
@@ -30,9 +30,27 @@ test('timestamps are read as people bring them', () => {
   assert.equal(parseTimestamp('Dec 31 12:30 AM', now), Date.parse('2025-12-30T23:30Z'));
 });
 
+test('times are read as people type them', () => {
+  // It is 10:05 on 5 March.
+  const typed = {
+    '2pm': '03-04T14:00', '9 AM': '03-05T09:00', '12am': '03-05T00:00', '2:30 p.m.': '03-04T14:30', 'today 9:50': '03-05T09:50', 'Today at 2pm': '03-05T14:00',
+    'yesterday 14:00': '03-04T14:00', 'yesterday, 9:50': '03-04T09:50', '2pm yesterday': '03-04T14:00', 'yesterday 13:00 UTC': '03-04T14:00', 'Mar 3 2pm': '03-03T14:00',
+  };
+  for (const [text, want] of Object.entries(typed)) assert.equal(parseTimestamp(text, now), Date.parse(`2026-${want}+01:00`), text);
+  assert.equal(parseTimestamp('now', now), now);
+});
+
+test('a date alone is that whole day, and a moment has half an hour around it', () => {
+  const range = (from: string, to: string) => fixedRange(Date.parse(from), Date.parse(to));
+  for (const text of ['2026-03-04', 'Mar 4', 'yesterday']) assert.deepEqual(rangeOfText(text, now), range('2026-03-03T23:00Z', '2026-03-04T23:00Z'), text);
+  assert.deepEqual(rangeOfText('2026-03-29', now), range('2026-03-28T23:00Z', '2026-03-29T22:00Z'), 'a day of 23 hours');
+  assert.deepEqual(rangeOfText('2026-03-04 00:00', now), range('2026-03-03T22:45Z', '2026-03-03T23:15Z'));
+  assert.equal(parseTimestamp('2025-12-31', now, 'end'), Date.parse('2025-12-31T23:00Z'));
+});
+
 test('a text that names no single moment gets the cause', () => {
   const causes = {
-    '""': /Enter a date/, 'yesterday': /no timestamp/, '-5': /no timestamp/, '2026-03-04T14': /no timestamp/, '2026-03-04 14:05:6': /no timestamp/,
+    '""': /Enter a date/, 'soon': /no timestamp/, '13pm': /No day has/, '2.30pm': /no timestamp/, '-5': /no timestamp/, '2026-03-04T14': /no timestamp/, '2026-03-04 14:05:6': /no timestamp/,
     '2026-03-04 14:05 2026-03-05 14:05': /no timestamp/, '03/04/2026 14:05': /day and month/, '2026-03-04 14:05 IST': /“IST”/,
     '2026-03-04 14:05 (PST)': /“PST”/, '2026-02-29 14:05': /no such date/, '2026-13-01': /no such date/, '2026-03-04 25:00': /No day has/, '2026-03-04 14:05+25:00': /offset/,
     '20260304140506': /digits/, '0': /digits/, '0099-01-01T00:00:00Z': /year/, '9999-12-31': /year/, '2026-03-29 02:30': /skip/, '2026-10-25 02:30': /repeat/,

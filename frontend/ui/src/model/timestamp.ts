@@ -1,10 +1,11 @@
 // Reads the timestamps that people paste from logs, headers and other tools.
 import { months } from './figures';
+import { centred, fixedRange, type TimeRange } from './time-range';
 
 /** Unix milliseconds, or a sentence that says why the text names no single moment. */
 export type Moment = number | string;
 
-const unknown = 'This is no timestamp. Write it like 2026-03-04 14:05:00, or as Unix time.';
+const unknown = 'This is no timestamp. Write it like 2026-03-04 14:05:00, yesterday 2pm, or as Unix time.';
 const day = 86400e3;
 
 /** URLs hold microseconds in at most 16 digits, and the server holds nanoseconds in 63 bits. */
@@ -16,15 +17,35 @@ const clock = /(?:^|[T\s_:,@]+)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?\s*([AP]M
 // A level is no zone. Any other word after the time might be one.
 const restOfLogLine = /\s[\s|[-]*(?:LEVEL=)?(?:TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL)\b[^]*/;
 
-/** Reads a timestamp. One without a zone is local time. One without a year or a date is the most recent such time. */
-export function parseTimestamp(pasted: string, now: number): Moment {
+/** Writes the times that people type like those of logs: "2 P.M. YESTERDAY" becomes "YESTERDAY 2:00 PM". */
+const asLogged = (text: string): string => text
+  .replace(/([AP])\.M\b\.?/, '$1M')
+  .replace(/\sAT\s/, ' ')
+  .replace(/(?<![\d:.])(\d\d?)\s*([AP]M)\b/, '$1:00 $2')
+  .replace(/^(.+?),?\s+(TODAY|YESTERDAY)$/, '$2 $1');
+
+/** Reads a timestamp. One without a zone is local time. One without a year or a date is the most recent such time.
+ * A date alone stands for a whole day, and edge says whether its start or its end is wanted. */
+export function parseTimestamp(pasted: string, now: number, edge: 'start' | 'end' = 'start'): Moment {
   const text = pasted.slice(0, 200).toUpperCase().replace('−', '-').replace(restOfLogLine, '')
     .replace(/([+-]\d\d:?\d\d|Z)(?: \(.+\)|\[.+?\])/, '$1') // JavaScript and Java add the zone's name to its offset
     .replace(/\(([A-Z]+)\)/, '$1')
     .replace(/^[\s"'`“‘[(<{]+|[\s"'`”’\])>},;.]+$| M=[+-][\d.]+/g, '');
   if (!text) return 'Enter a date and a time.';
-  const at = /^\d+([.,]\d+)?(E\+?\d+)?$/.test(text) ? fromUnix(Number(text.replace(',', '.'))) : fromCalendar(text, now);
+  if (text === 'NOW') return now;
+  const at = /^\d+([.,]\d+)?(E\+?\d+)?$/.test(text) ? fromUnix(Number(text.replace(',', '.'))) : fromCalendar(asLogged(text), now, edge);
   return typeof at === 'number' && (at < 0 || at >= latest) ? 'The year must be from 1970 to 2199.' : at;
+}
+
+/** The length of the range around a timestamp, in milliseconds. */
+const around = 30 * 60e3;
+
+/** Returns the range to show for a text: the whole of a day, or the time around a moment. */
+export function rangeOfText(text: string, now: number): TimeRange | string {
+  const [from, to] = [parseTimestamp(text, now), parseTimestamp(text, now, 'end')];
+  if (typeof from === 'string') return from;
+  if (typeof to === 'string') return to;
+  return from < to ? fixedRange(from, to) : centred(from, around);
 }
 
 function fromUnix(n: number): Moment {
@@ -34,6 +55,11 @@ function fromUnix(n: number): Moment {
 
 /** Returns the year, the month from 1 and the day. */
 function readDate(text: string, now: number): number[] | string {
+  if (text === 'TODAY' || text === 'YESTERDAY') {
+    const d = new Date(now);
+    if (text === 'YESTERDAY') d.setDate(d.getDate() - 1);
+    return [d.getFullYear(), d.getMonth() + 1, d.getDate()];
+  }
   const yearFirst = /^(\d{4})[-/.](\d\d?)[-/.](\d\d?)$/.exec(text);
   if (yearFirst) return yearFirst.slice(1).map(Number);
   if (/^\d\d?[-/.]\d\d?[-/.]\d+$/.test(text)) return 'The order of day and month is unclear. Write the date like 2026-03-04.';
@@ -49,7 +75,7 @@ function readDate(text: string, now: number): number[] | string {
 /** The local zone's offset from UTC at a moment, in milliseconds. */
 const offsetAt = (ms: number): number => -new Date(ms).getTimezoneOffset() * 60e3;
 
-function fromCalendar(text: string, now: number): Moment {
+function fromCalendar(text: string, now: number, edge: 'start' | 'end'): Moment {
   const [time = '', h = 0, min = 0, s = 0, fraction = '0', half, sign, zoneHours = 0, zoneMinutes = 0, zone] = clock.exec(text) ?? [];
   if (zone && !/^(Z|UTC?|GMT)$/.test(zone)) return `The zone “${zone}” is unknown or ambiguous. Write its offset, such as +01:00.`;
   if (+zoneHours > 14 || +zoneMinutes > 59) return 'No time zone has this offset.';
@@ -64,6 +90,8 @@ function fromCalendar(text: string, now: number): Moment {
     if (typeof date === 'string') return date;
     midnight = new Date(0).setUTCFullYear(date[0], date[1] - 1, date[2]);
     if (new Date(midnight).getUTCMonth() !== date[1] - 1) return 'The calendar has no such date.';
+    // Date finds the start of a day even where the clocks skip midnight.
+    if (!time) return new Date(2000, 0).setFullYear(date[0], date[1] - 1, date[2] + (edge === 'end' ? 1 : 0));
   }
   return offset === undefined ? fromLocal(midnight + ofDay) : midnight + ofDay - offset;
 }

@@ -69,6 +69,18 @@ test('the flame graph merges calls from one place, and its widths add up', () =>
   }
 });
 
+test('the axis of a long trace counts in minutes, hours and days', () => {
+  const labels = (from: number, to: number): string => {
+    const { at, step } = ticks(from * 1e9, to * 1e9, 6);
+    return at.map((t) => tickLabel(t, step, to * 1e9)).join(', ');
+  };
+  assert.equal(labels(0, 100), '0, 20 s, 40 s, 60 s, 80 s, 100 s');
+  assert.equal(labels(0, 150), '0, 30 s, 1 min, 1 min 30 s, 2 min, 2 min 30 s');
+  assert.equal(labels(0, 3 * 86400), '0, 12 h, 1 d, 1 d 12 h, 2 d, 2 d 12 h, 3 d');
+  assert.equal(labels(0, 20 * 86400), '0, 5 d, 10 d, 15 d, 20 d');
+  assert.equal(labels(90_060, 90_062), '1 d 1 h 1 min, 1 d 1 h 1 min 0.5 s, 1 d 1 h 1 min 1.0 s, 1 d 1 h 1 min 1.5 s, 1 d 1 h 1 min 2.0 s');
+});
+
 test('ticks are round and few', () => {
   assert.deepEqual(ticks(0, 100, 5), { at: [0, 20, 40, 60, 80, 100], step: 20 });
   assert.deepEqual(ticks(7, 93, 4).at, [50]);

@@ -20,8 +20,10 @@ export function setNamespaces(list: string): void {
   }
 }
 
+// Only a visit that names no page gets the remembered ones. The address of a page says what it shows, to anybody.
 try {
-  if (!currentLocation().query.has(namespacesParam)) setQuery({ [namespacesParam]: localStorage.getItem(storageKey) ?? '' });
+  const { path, query } = currentLocation();
+  if (path === '/' && !query.has(namespacesParam)) setQuery({ [namespacesParam]: localStorage.getItem(storageKey) ?? '' });
 } catch {
   // localStorage is blocked.
 }

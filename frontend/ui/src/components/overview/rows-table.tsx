@@ -3,7 +3,7 @@ import { useMemo } from 'preact/hooks';
 import type { Points } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import { setQuery, useLocation } from '../../state/router';
-import { changeValues, changeWords, formatCalls, formatCallsBefore, formatPercent, formatPercentile } from '../../model/figures';
+import { busiestOf, changeValues, changeWords, formatCallsBefore, formatCallsIn, formatPercent, formatPercentile } from '../../model/figures';
 import { wordsOf } from '../../model/findings';
 import { incidentFigure } from '../../model/health';
 import { roleOrder, roles, type Role } from '../../model/roles';
@@ -37,8 +37,9 @@ export function RowsTable(props: Props) {
   const order = readOrder(useLocation().query.get('sort'));
   const sorted = useMemo(() => sortRows(props.rows, order).toSorted((a, b) => placeOf(a) - placeOf(b)), [props.rows, order]);
   const [shown, end] = useVisibleRows(sorted.length);
+  const busiest = useMemo(() => busiestOf(props.rows.map((row) => row.now)), [props.rows]);
   // Preact skips rows whose element is unchanged.
-  const lines = useMemo(() => sorted.map((row) => <Line key={`${row.kind ?? row.serviceNamespace} ${row.name}`} row={row} table={props} />), [sorted, ...props.deps]);
+  const lines = useMemo(() => sorted.map((row) => <Line key={`${row.kind ?? row.serviceNamespace} ${row.name}`} row={row} busiest={busiest} table={props} />), [sorted, ...props.deps]);
   const head = (by: Order, title: string, number = true) => (
     <th scope="col" class={`of-${by} ${number ? 'number' : ''}`} aria-sort={by !== order ? undefined : by === 'name' ? 'ascending' : 'descending'}>
       <button type="button" onClick={() => setQuery({ sort: by === 'change' ? '' : by })}>{title}</button>
@@ -84,7 +85,7 @@ function changedMeasure(row: Row): keyof Row['lines'] | undefined {
   return trouble && measureOfTrouble[trouble];
 }
 
-function Line({ row, table }: { row: Row; table: Props }) {
+function Line({ row, busiest, table }: { row: Row; busiest: number; table: Props }) {
   const { start, end, step } = table.points;
   const marks = table.marks(row).map((m) => (m.at - start) / Math.max(end - start - step, 1)).filter((x) => x >= 0).map((x) => Math.min(x, 1));
   const { now } = row;
@@ -107,10 +108,10 @@ function Line({ row, table }: { row: Row; table: Props }) {
       <td class="of-change">
         <div class="row-change">
           {changed && <Sparkline values={row.lines[changed]} before={row.linesBefore?.[changed]} tone={isUnhealthy(row) ? 'bad' : 'quiet'} marks={marks} />}
-          <div><State of={row} /></div>
+          <div><State of={row} busiest={busiest} /></div>
         </div>
       </td>
-      {cell('rate', formatCalls(now), now.calls)}
+      {cell('rate', formatCallsIn(now, busiest), now.calls)}
       {cell('errors', formatPercent(now.errors / now.calls), now.errors)}
       {cell('p50', formatPercentile(now.p50))}
       {cell('p95', formatPercentile(now.p95))}
@@ -132,10 +133,10 @@ export const IncidentFigure = ({ of }: { of?: Problem }) =>
 export const Ended = ({ of }: { of: Health }) => (of.ended && !of.problem?.incidents.length ? <span class="quiet ended">{endedWords(of).join(', ')}</span> : null);
 
 /** Says what is wrong with a row, and what has changed. An incident takes the place of the time range's figures. */
-export function State({ of: row }: { of: Row }) {
+export function State({ of: row, busiest = row.now.rate }: { of: Row; busiest?: number }) {
   const { problem, change } = row;
   if (problem?.incidents.length) return <ProblemTag of={problem} />;
-  const calls = change?.of === 'rate' && row.before ? `${formatCallsBefore(row.before, row.now)} → ${formatCalls(row.now)}` : undefined;
+  const calls = change?.of === 'rate' && row.before ? `${formatCallsBefore(row.before, row.now, busiest)} → ${formatCallsIn(row.now, busiest)}` : undefined;
   const trouble = failedWaitsText(row) || (!change?.worse && row.trouble?.join(', '));
   return (
     <>

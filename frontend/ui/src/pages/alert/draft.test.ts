@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StoredRule } from '../../api/alerts';
 import { readSubject, subjectParams, type Subject } from '../../model/alert-subject';
-import { conditionOf, draftOf, isTraceQL, namingOf, parseThreshold } from './draft';
+import { blank, conditionOf, draftOf, isTraceQL, namingOf, parseThreshold } from './draft';
 import { measuresOf } from './measures';
 
 test('thresholds are read as people write them', () => {
@@ -10,6 +10,20 @@ test('thresholds are read as people write them', () => {
     ['ratio', '99.9', 0.999], ['ratio', ' 0,7 % ', 0.007], ['seconds', '250', 0.25], ['seconds', '1,5 S', 1.5], ['rate', '2/s', 2], ['', '1 000', 1000], ['', '−3', -3],
     ['', '1,000', null], ['seconds', '1,000ms', null], ['', '', null], ['', '0x10', null], ['', '1e999', null], ['ratio', '5s', null],
   ] as const) assert.equal(parseThreshold(unit, text), want, text);
+});
+
+test('a ratio that holds always or never is refused', () => {
+  const refuses = (op: '>' | '<', threshold: string) => 'threshold' in conditionOf({ ...blank, unit: 'ratio', op, threshold }, 'a', { service: '' }).mistakes;
+  assert.deepEqual(['500 %', '100', '-1', '99.9', '0'].map((text) => refuses('>', text)), [true, true, true, false, false]);
+  assert.deepEqual(['101', '0', '100'].map((text) => refuses('<', text)), [true, true, false]);
+});
+
+test('no label silently replaces a field or another label', () => {
+  const naming = (labels: string, severity = 'warning') => namingOf({ ...blank, labels, severity }, 'n');
+  assert.match(naming('severity=critical').mistakes.labels!, /already warning/);
+  assert.match(naming('team=a\nteam=b').mistakes.labels!, /two values/);
+  assert.deepEqual(naming('severity=warning').mistakes, {});
+  assert.deepEqual(naming('severity=page', '').naming.labels, { severity: 'page' });
 });
 
 test('a rule that is opened and saved stays the same', () => {

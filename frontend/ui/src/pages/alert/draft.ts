@@ -81,9 +81,25 @@ export function parseThreshold(unit: Unit, text: string): number | null {
 
 export type Mistakes = Partial<Record<keyof Draft, string>>;
 
-function parseLabels(text: string): Record<string, string> | null {
-  const lines = text.split('\n').filter((l) => l.trim()).map((l) => /^\s*([A-Za-z]\w*)\s*[=:]\s*(\S.*?)\s*$/.exec(l));
-  return lines.includes(null) ? null : Object.fromEntries(lines.map((m) => [m![1], m![2]]));
+/** Says what is wrong with a threshold, as parseThreshold has read it. The server refuses the same. */
+export function thresholdMistake(unit: Unit, op: Draft['op'], threshold: number | null): string | undefined {
+  if (threshold === null) return 'Enter a number such as 2.5 or 1000.';
+  if (unit !== 'ratio') return undefined;
+  if (op === '>') return threshold >= 0 && threshold < 1 ? undefined : 'Enter a percentage from 0 to below 100.';
+  return threshold > 0 && threshold <= 1 ? undefined : 'Enter a percentage above 0, up to 100.';
+}
+
+/** Returns the labels, or what is wrong with them. severity is that of the field, and no line may contradict it. */
+function parseLabels(text: string, severity: string): Record<string, string> | string {
+  const labels = new Map<string, string>();
+  for (const line of text.split('\n').filter((l) => l.trim())) {
+    const [, name, value] = /^\s*([A-Za-z]\w*)\s*[=:]\s*(\S.*?)\s*$/.exec(line) ?? [];
+    if (!name) return 'Write one label on each line, such as team=payments.';
+    if ((labels.get(name) ?? value) !== value) return `The label ${name} has two values. Remove one line.`;
+    if (name === 'severity' && severity && value !== severity) return `The severity is already ${severity}. Remove its line, or choose the severity “none”.`;
+    labels.set(name, value);
+  }
+  return Object.fromEntries(labels);
 }
 
 /** The part of a rule that decides when it fires. */
@@ -96,7 +112,8 @@ export function conditionOf(d: Draft, query: string, calls: Omit<StoredObjective
   const environment = d.environment || undefined;
   if (d.choice !== 'objective') {
     const threshold = parseThreshold(d.unit, d.threshold);
-    if (threshold === null) mistakes.threshold = 'Enter a number such as 2.5 or 1000.';
+    const mistake = thresholdMistake(d.unit, d.op, threshold);
+    if (mistake) mistakes.threshold = mistake;
     return { mistakes, condition: { environment, ...(requests && !isTraceQL(query) && { requests }), alert: { query, op: d.op, threshold: threshold ?? 0, unit: d.unit, window: isTraceQL(query) ? d.window : undefined, for: d.wait } } };
   }
   const target = parseThreshold('ratio', d.target.replace(',', '.')) ?? 0;
@@ -128,10 +145,11 @@ export function keepUnchanged(next: Condition, old: StoredRule): Condition {
 export function namingOf(d: Draft, name: string, old?: StoredRule): { naming: StoredRule; mistakes: Mistakes } {
   const mistakes: Mistakes = {};
   // The API allows values that the text field cannot express.
-  const labels = old && d.labels === labelLines(old.labels) ? { ...old.labels, severity: '' } : parseLabels(d.labels);
-  if (!labels) mistakes.labels = 'Write one label on each line, such as team=payments.';
+  const parsed = old && d.labels === labelLines(old.labels) ? { ...old.labels, severity: '' } : parseLabels(d.labels, d.choice === 'objective' ? '' : d.severity);
+  if (typeof parsed === 'string') mistakes.labels = parsed;
+  const labels = typeof parsed === 'string' ? {} : parsed;
   if (!name.trim()) mistakes.name = 'Enter a name.';
   const severity = d.choice === 'objective' ? old?.labels?.severity ?? '' : d.severity;
   const summary = d.summary === old?.annotations?.summary ? d.summary : d.summary.trim();
-  return { mistakes, naming: { id: old?.id, revision: old?.revision, name, labels: { ...labels, severity: labels?.severity || severity }, annotations: { ...old?.annotations, summary } } };
+  return { mistakes, naming: { id: old?.id, revision: old?.revision, name, labels: { ...labels, severity: labels.severity || severity }, annotations: { ...old?.annotations, summary } } };
 }

@@ -5,7 +5,7 @@ import { Banner } from '../../components/banner';
 import { TimeChart } from '../../components/time-chart';
 import { formatValue, goodPercent, kindWords, labelWords, lengthWords, timeWords, withoutSlower } from '../../model/alerts';
 import { clockTime } from '../../model/figures';
-import { groupDigits, plural } from '../../model/format';
+import { groupDigits, plural, sentence } from '../../model/format';
 import type { Condition } from './draft';
 
 /** Waits for as long as typing must pause before a preview starts. */
@@ -41,7 +41,7 @@ function Result({ preview: p, of: { alert, objective } }: { preview: Preview; of
           {p.calls ? ` Of ${plural(Math.round(p.calls), 'call')}, ${goodPercent(p.calls, p.badCalls ?? 0)} were good.` : ''}
         </p>
       )}
-      {p.warnings?.map((w) => <Banner key={w}><bdi>{w[0].toUpperCase() + w.slice(1)}.</bdi></Banner>)}
+      {p.warnings?.map((w) => <Banner key={w}><bdi>{sentence(w)}</bdi></Banner>)}
       {p.values.length > 0 && (
         <TimeChart still label="The values, and the times when the alert would have fired" start={p.start} step={p.step} height={190} shaded={p.firing}
           format={(v) => formatValue(alert ? alert.unit : 'ratio', v, p.estimate)}

@@ -8,7 +8,7 @@ import { formatValue, labelWords } from '../../model/alerts';
 import type { Rule } from '../../model/answers';
 import { present } from '../../model/clock';
 import { serviceColors } from '../../model/colors';
-import { plural } from '../../model/format';
+import { plural, sentence } from '../../model/format';
 
 const hour = 3_600_000;
 
@@ -45,7 +45,7 @@ export function ValuesChart({ rule, chart: { start, step, series, threshold, est
   const firedAt = (at: number): boolean => fired.some((e) => at + step > e.since && at < (e.resolvedAt ?? Infinity));
   return (
     <>
-      {warnings?.filter((w) => !rule.warnings?.includes(w)).map((w) => <Banner key={w}><bdi>{w[0].toUpperCase() + w.slice(1)}.</bdi></Banner>)}
+      {warnings?.filter((w) => !rule.warnings?.includes(w)).map((w) => <Banner key={w}><bdi>{sentence(w)}</bdi></Banner>)}
       {points.length === 0 ? <p class="quiet nothing">There are no values to draw.</p> : (
         <TimeChart still label={`${rule.name} over time`} start={start} step={step} lines={lines} shaded={points.map((_, i) => firedAt(start + i * step))}
           format={(v) => formatValue(rule.objective ? 'ratio' : rule.stored?.alert?.unit, v, estimate)} />

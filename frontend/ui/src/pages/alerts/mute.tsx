@@ -8,6 +8,7 @@ import { refresh, useRange } from '../../state/range';
 import { Field } from '../../components/field';
 import type { Conditions, Mute, NewMute } from '../../model/answers';
 import { clockTime } from '../../model/figures';
+import { sentence } from '../../model/format';
 import { conditionNames, incidentAlert, isOwnMute, meets, scopeWords } from '../../model/mutes';
 import { Dialog } from './dialog';
 
@@ -22,18 +23,36 @@ function useUnmute() {
 }
 
 /** Mutes the alerts that meet some conditions, or ends their own mute. names are further rules to offer.
- * mutes has the IDs of those that select the alerts. It is absent if the user cannot mute. */
-export function MuteButton({ of, mutes, names = [] }: { of: Conditions; mutes?: string[]; names?: string[] }) {
+ * mutes has the IDs of those that select the alerts. If the user cannot mute, it is absent, or with explains
+ * says why. That is for the page of one alert, which has no other word on notifications. */
+export function MuteButton({ of, mutes, names = [], explains }: { of: Conditions; mutes?: string[]; names?: string[]; explains?: boolean }) {
   const got = useNotifications();
   const [asks, setAsks] = useState(false);
   const { unmute, error } = useUnmute();
-  if (got.state !== 'loaded' || !got.answer.value.mayEdit) return null;
+  if (got.state === 'loading') return null;
+  if (got.state === 'failed') return explains ? <CannotMute why={got.error.message} /> : null;
+  if (!got.answer.value.mayEdit) return explains ? <CannotMute why={sentence(got.answer.value.reason ?? '')} /> : null;
   const own = got.answer.value.mutes.find((m) => isOwnMute(m, of, mutes));
   return (
     <>
       <button type="button" class="button" onClick={() => (own ? unmute(own) : setAsks(true))}>{own ? 'Unmute' : 'Mute'}</button>
       {error && <p class="bad" role="alert">{error}</p>}
       {asks && <MuteDialog given={of} names={names} close={() => setAsks(false)} />}
+    </>
+  );
+}
+
+function CannotMute({ why }: { why: string }) {
+  const [asks, setAsks] = useState(false);
+  return (
+    <>
+      <button type="button" class="button" aria-haspopup="dialog" title={why} onClick={() => setAsks(true)}>Mute…</button>
+      {asks && (
+        <Dialog title="You cannot mute this" dismiss="Close" close={() => setAsks(false)}>
+          <p>A mute holds back the messages that Clew sends to its own receivers.</p>
+          <p>{why}</p>
+        </Dialog>
+      )}
     </>
   );
 }

@@ -4,7 +4,7 @@ import { announce } from '../../state/announce';
 import { refresh } from '../../state/range';
 import { Field } from '../../components/field';
 import { inputUnits } from '../../model/alerts';
-import { inputText, parseThreshold } from '../alert/draft';
+import { inputText, parseThreshold, thresholdMistake } from '../alert/draft';
 import { Dialog } from './dialog';
 
 interface Props {
@@ -32,10 +32,9 @@ function ThresholdDialog({ rule, alert, close }: Props & { close: () => void }) 
     e.preventDefault();
     const dialog = (e.target as Element).closest('dialog');
     const threshold = parseThreshold(unit, text);
-    if (threshold === null) {
-      setError('Enter a number such as 2.5 or 1000.');
-      return;
-    }
+    const mistake = thresholdMistake(unit, alert.op, threshold);
+    setError(mistake ?? '');
+    if (mistake || threshold === null) return;
     void saveRule({ ...rule, alert: { ...alert, threshold } }).then(() => {
       announce(`Saved ${rule.name}`);
       dialog?.close();

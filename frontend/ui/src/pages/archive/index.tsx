@@ -46,7 +46,7 @@ function List({ archive: { traces, maxTraces, maxBytes, readOnly }, onChange }: 
             {traces.slice(0, shown).map((t) => (
               <tr key={t.traceId}>
                 <th scope="row">{t.service && <><ServiceName name={t.service} />{' '}</>}<a href={href(`/trace/${t.traceId}`)}><bdi>{t.name || t.traceId}</bdi></a></th>
-                <td class="archive-reason">{t.reason ? <bdi>{t.reason}</bdi> : <span class="quiet">–</span>}</td>
+                <td class="archive-reason">{t.reason ? <bdi>{t.reason}</bdi> : <span class="quiet">–</span>}{t.reasonBy && <p class="quiet">changed by <bdi>{t.reasonBy}</bdi></p>}</td>
                 <td>{t.by ? <bdi>{t.by}</bdi> : <span class="quiet">–</span>}</td>
                 <td class="number">{clockTime(t.at)}</td>
                 <td class="number">{clockTime(t.start)}</td>

@@ -4,21 +4,33 @@ import { href, navigate } from '../../state/router';
 import { serviceColor } from '../../components/service-colors';
 import { clockTime, formatSeconds } from '../../model/figures';
 import { plural } from '../../model/format';
-import { pastedTrace } from './pasted';
+import { requestOf, type Typed } from './pasted';
 
 export const compareHref = (r: Partial<DiffRequest>): string => href('/compare', diffQuery(r));
 
 export const spanHref = (side: Side, span: string): string => href(`/trace/${side.trace}`, { span });
 
-/** Shows both traces, each with a field to choose another trace. */
+/** Shows both traces, each with a field to choose another trace. Either field submits both. */
 export function Sides({ request, diff }: { request: DiffRequest; diff: Diff | null }) {
   const longest = diff ? Math.max(diff.a.duration, diff.b.duration) : 0;
+  const [typed, setTyped] = useState<Typed>({});
+  const [wrong, setWrong] = useState<keyof Typed>();
+  useLayoutEffect(() => { setTyped({}); setWrong(undefined); }, [request.a, request.b]);
+  const submit = (e: Event): void => {
+    e.preventDefault();
+    const next = requestOf(request, typed);
+    if (typeof next === 'string') return setWrong(next);
+    setTyped({});
+    navigate(compareHref(next));
+  };
+  const field = (of: keyof Typed) => ({
+    typed: typed[of], wrong: wrong === of, submit, longest, side: diff?.[of],
+    type: (text: string) => { setTyped({ ...typed, [of]: text }); setWrong(undefined); },
+  });
   return (
     <div class="compare-sides">
-      <Card letter="A" id={request.a} side={diff?.a} longest={longest} empty="Paste a trace ID"
-        choose={(a) => ({ a, b: request.b })} />
-      <Card letter="B" id={request.b || (diff?.b.trace ?? '')} side={diff?.b} longest={longest} typical={!!diff?.typical}
-        empty="Paste a trace ID, or leave empty for a typical trace" choose={(b) => ({ a: request.a, span: request.span, b })} />
+      <Card {...field('a')} letter="A" id={request.a} empty="Paste a trace ID" />
+      <Card {...field('b')} letter="B" id={request.b || (diff?.b.trace ?? '')} typical={!!diff?.typical} empty="Paste a trace ID, or leave empty for a typical trace" />
     </div>
   );
 }
@@ -30,21 +42,14 @@ interface CardProps {
   longest: number;
   typical?: boolean;
   empty: string;
-  choose: (id: string) => Partial<DiffRequest>;
+  /** What has been typed in place of id. */
+  typed?: string;
+  wrong: boolean;
+  type: (text: string) => void;
+  submit: (e: Event) => void;
 }
 
-function Card({ letter, id, side, longest, typical, empty, choose }: CardProps) {
-  const [text, setText] = useState(id);
-  const [wrong, setWrong] = useState(false);
-  useLayoutEffect(() => { setText(id); setWrong(false); }, [id]);
-  const submit = (e: Event): void => {
-    e.preventDefault();
-    const chosen = letter === 'B' && !text.trim() ? '' : pastedTrace(text);
-    setWrong(chosen === null);
-    if (chosen === null) return;
-    setText(chosen || id);
-    navigate(compareHref(choose(chosen)));
-  };
+function Card({ letter, id, side, longest, typical, empty, typed: text = id, wrong, type, submit }: CardProps) {
   const errorId = `compare-error-${letter}`;
   return (
     <section class={`panel compare-side side-${letter}`} aria-label={`Trace ${letter}`}>
@@ -52,7 +57,7 @@ function Card({ letter, id, side, longest, typical, empty, choose }: CardProps) 
         <span class="compare-letter" aria-hidden="true">{letter}</span>
         <input class="mono" type="text" value={text} placeholder={empty} aria-label={`ID of trace ${letter}`} spellcheck={false} autocomplete="off"
           aria-invalid={wrong || undefined} aria-describedby={wrong ? errorId : undefined}
-          onFocus={(e) => e.currentTarget.select()} onInput={(e) => { setText(e.currentTarget.value); setWrong(false); }} />
+          onFocus={(e) => e.currentTarget.select()} onInput={(e) => type(e.currentTarget.value)} />
         {text !== id && <button type="submit" class="button primary">Compare</button>}
         {text === id && typical && <span class="compare-tag">typical</span>}
       </form>

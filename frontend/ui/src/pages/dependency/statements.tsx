@@ -19,6 +19,7 @@ import { inService, serviceLabel, serviceParams } from '../../model/services';
 import { nodeSubject, serviceSubject } from '../../model/subject';
 import { ofOperation, spanset } from '../../model/traceql';
 import { Examples } from './examples';
+import { PerRequest } from './per-request';
 
 const nouns: Partial<Record<NodeKind, string>> = { cache: 'Command', queue: 'Operation', external: 'Request' };
 
@@ -184,7 +185,7 @@ function Details({ of: s, calls, noun }: { of: Statement; calls: CountedSpans; n
         {s.endpoints.length > 0 && (
           <div class="figures-frame">
             <table class="figures" aria-label="Endpoints">
-              <thead><tr><th scope="col">Caused by</th><th scope="col" class="number">Total time</th><th scope="col" class="number">Calls</th><th scope="col">Example</th></tr></thead>
+              <thead><tr><th scope="col">Caused by</th>{['Total time', 'Calls', 'Per request'].map((h) => <th key={h} scope="col" class="number">{h}</th>)}<th scope="col">Example</th></tr></thead>
               <tbody>
                 {s.endpoints.map((e, i) => {
                   const service = { name: e.service, serviceNamespace: e.serviceNamespace };
@@ -198,6 +199,7 @@ function Details({ of: s, calls, noun }: { of: Statement; calls: CountedSpans; n
                       </th>
                       <td class="number">{formatSeconds(e.total)}</td>
                       <td class="number">{e.kind ? <Count n={e.calls} of={{ ...calls, only: { ...calls.only, ...serviceParams(service), below } }} /> : groupDigits(e.calls)}</td>
+                      <td class="number">{e.kind ? <PerRequest of={e} calls={calls} /> : '–'}</td>
                       <td><Examples list={[e.example]} /></td>
                     </tr>
                   );

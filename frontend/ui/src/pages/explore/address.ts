@@ -4,6 +4,7 @@
 //   diffStart, diffEnd   bounds on the selection's start time, in microseconds
 //   by                   the field to group by
 //   rows, all, live      the list length; whether all attributes are shown; live mode
+import type { SavedView } from '../../api/saved-queries';
 import { refresh, usualLookback } from '../../state/range';
 import { currentLocation, href, navigate } from '../../state/router';
 import type { Columns } from '../../model/columns';
@@ -65,6 +66,13 @@ export function selectBox(s: Selection, columns: Columns, range: TimeRange): voi
 
 const selectionParams = (s: Selection | null): Record<string, string> =>
   ({ diff: s?.spanset ?? '', diffStart: micros(s?.from ?? null), diffEnd: micros(s?.to ?? null), rows: '', all: '' });
+
+/** Returns what is saved of a view, besides its query. */
+export const savedOf = ({ by, selection }: View): Omit<SavedView, 'query'> =>
+  ({ groupBy: by || undefined, selection: selection && selection.spanset !== spanset() ? selection.spanset : undefined });
+
+/** The inverse of savedOf, as changes of the URL. */
+export const savedParams = ({ groupBy = '', selection = '' }: SavedView): Record<string, string> => ({ ...selectionParams(null), diff: selection, by: groupBy });
 
 export const select = (s: Selection): void => change(selectionParams(s));
 

@@ -1,9 +1,10 @@
 import { useEffect, useMemo } from 'preact/hooks';
-import { change, goLive, readView } from './address';
+import { change, goLive, readView, savedOf, savedParams } from './address';
 import { Filters } from './filters';
 import { MeasurePicker } from './measure-picker';
 import { QueryLine } from './query-line';
 import { Results } from './results';
+import { SavedQueries } from './saved';
 import type { Scene } from './scene';
 import { getSyntaxError } from '../../api/span-matches';
 import { getCounting } from '../../api/totals';
@@ -17,7 +18,7 @@ import { columnsOf } from '../../model/columns';
 import { otherSpans, ownService, usersPart } from '../../model/own-service';
 import { spanset } from '../../model/traceql';
 import { measureQuery, readMeasure } from '../../model/traceql-measure';
-import { narrow, queryParts, withSpans } from '../../model/traceql-query';
+import { narrow, queryParts, tidy, withSpans } from '../../model/traceql-query';
 
 /** The refresh interval of the attribute ranking and the groups in live mode. */
 const slowRefreshEvery = 30_000;
@@ -41,15 +42,20 @@ export default function Page() {
   const checked = useCached(`explore mistake ${query}`, '', (signal) => getSyntaxError(query, parts.metrics, signal));
   const mistake = checked.state === 'loaded' ? checked.answer.value : null;
   const right = checked.state === 'loaded' && !mistake;
+  const saved = savedOf(view);
   useEffect(() => {
-    if (right && added) import('./saved/history').then((code) => code.remember(added), () => undefined); // the page works without it
-  }, [query, right]);
+    if (right && added) import('./saved/history').then((code) => code.remember({ query: added, ...saved }), () => undefined); // the page works without it
+  }, [query, right, saved.groupBy, saved.selection]);
 
-  const show = (q: string): void => change({ q: (q || spanset()) === (usual || spanset()) ? '' : q || spanset(), rows: '' });
+  const show = (q: string, more?: Record<string, string>): void => change({ ...more, q: (q || spanset()) === (usual || spanset()) ? '' : q || spanset(), rows: '' });
   const showSpans = (spans: string): void => show(ratio ? measureQuery({ ...ratio, spans }) : withSpans(parts, spans));
   const showFilters = (spans: string): void => showSpans(added !== query && !spans.includes(`"${ownService}"`) ? narrow(otherSpans, spans) : spans);
   // The position of a mistake is one in the whole query.
   const text = mistake ? query : added;
+  const run = (q: string, more?: Record<string, string>): void => {
+    refresh();
+    show(q === text ? query : q || usual, more);
+  };
   const slowVersion = live ? String(Math.floor(range.to / slowRefreshEvery)) : range.version;
   const counting = useMemo(() => getCounting(columns), [range.name, slowVersion]);
   const scene: Scene = {
@@ -59,9 +65,15 @@ export default function Page() {
   return (
     <div class="explore">
       <h1 class="sr-only">Explore</h1>
-      <QueryLine query={text} mistake={mistake} time={columns} onRun={(q) => { refresh(); show(q === text ? query : q || usual); }}>
-        <button type="button" class="button explore-live" aria-pressed={live} title="Show new matches as they arrive"
-          onClick={() => (live ? change({ live: '' }) : goLive(range))}>Live</button>
+      <QueryLine query={text} mistake={mistake} time={columns} onRun={run}>
+        {(typed, type) => (
+          <>
+            <SavedQueries view={{ query: typed.trim(), ...saved }} selectsTime={Boolean(view.selection?.from ?? view.selection?.to)}
+              onPick={(picked) => { type(tidy(picked.query)); run(tidy(picked.query), savedParams(picked)); }} />
+            <button type="button" class="button explore-live" aria-pressed={live} title="Show new matches as they arrive"
+              onClick={() => (live ? change({ live: '' }) : goLive(range))}>Live</button>
+          </>
+        )}
       </QueryLine>
       {!mistake && (
         <div class="page">

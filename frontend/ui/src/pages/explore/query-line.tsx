@@ -2,7 +2,6 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Editor } from './editor/editor';
 import { pieces } from './editor/pieces';
-import { SavedQueries } from './saved';
 import { useShortcuts } from '../../state/keyboard';
 import { tidy } from '../../model/traceql-query';
 import type { QuerySyntaxError } from '../../model/traceql-tokens';
@@ -14,8 +13,8 @@ interface Props {
   /** The time range from which names and values are suggested. */
   time: { from: number; to: number };
   onRun: (query: string) => void;
-  /** More buttons. */
-  children: ComponentChildren;
+  /** More buttons. They get what has been typed, and can replace it. */
+  children: (text: string, type: (text: string) => void) => ComponentChildren;
 }
 
 const label = 'TraceQL query';
@@ -95,8 +94,7 @@ export function QueryLine({ query, mistake, time, onRun, children }: Props) {
       </div>
       <div class="query-buttons">
         <button type="button" class="button primary" onClick={() => run(text)}>Run</button>
-        <SavedQueries query={text} onPick={run} />
-        {children}
+        {children(text, type)}
       </div>
     </div>
   );

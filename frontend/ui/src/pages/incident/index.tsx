@@ -97,7 +97,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
       <header class="page-head">
         <h1>{withNames(f)}</h1>
         <ReviewButtons incident={i} readOnly={readOnly} />
-        {isMutable && <MuteButton of={incidentConditions(f)} mutes={f.mutes} />}
+        {isMutable && <MuteButton of={incidentConditions(f)} mutes={f.mutes} explains />}
         <CopyButton text={() => markdownOf(i, facts, moments, difference.changes, links)} what="the incident" caption="Copy as Markdown" />
       </header>
       <section class={`finding ${incidentTone(f, end)}`} aria-label="Summary">

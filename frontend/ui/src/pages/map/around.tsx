@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import { subjectHref } from '../../components/doors';
 import { Ended, ProblemTag } from '../../components/overview/rows-table';
+import { busiestOf } from '../../model/figures';
 import type { GraphEdge, GraphNode } from '../../model/service-map';
 import { nodeSubject } from '../../model/subject';
 import { endedBriefly } from '../../model/trouble';
@@ -72,6 +73,7 @@ function Centre({ node, links }: { node: GraphNode; links: Links }) {
 function Side({ side, title, none, edges, links }: { side: 'callers' | 'callees'; title: string; none: string; edges: GraphEdge[]; links: Links }) {
   const [most, setMost] = useState(atOnce);
   const shown = edges.slice(0, most);
+  const busiest = busiestOf(edges.map((e) => e.now));
   return (
     <section class={`map-side ${side}`} aria-labelledby={`map-${side}`}>
       <h2 id={`map-${side}`}>{title}</h2>
@@ -88,9 +90,9 @@ function Side({ side, title, none, edges, links }: { side: 'callers' | 'callees'
                   </a>
                   <a class="map-wire" href={links.calls(e)} title="Explore these calls">
                     <span class="sr-only">Explore the calls from {e.from} to {e.to}: {healthWords(e)}</span>
-                    <MainFigures of={e} />
+                    <MainFigures of={e} busiest={busiest} />
                     <span class="map-figures quiet" aria-hidden="true">
-                      {e.before ? mainFigures.map((f) => <span key={f.name}>{beforeText(f, e)}</span>) : e.new && <span class="map-state">new</span>}
+                      {e.before ? mainFigures.map((f) => <span key={f.name}>{beforeText(f, e, busiest)}</span>) : e.new && <span class="map-state">new</span>}
                     </span>
                   </a>
                 </li>

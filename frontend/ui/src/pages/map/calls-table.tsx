@@ -3,6 +3,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { Ended, IncidentFigure } from '../../components/overview/rows-table';
 import { useGradual } from '../../components/use-gradual';
 import { edgeSpans } from '../../model/counted';
+import { busiestOf } from '../../model/figures';
 import { groupDigits } from '../../model/format';
 import type { GraphEdge } from '../../model/service-map';
 import type { Links } from './links';
@@ -14,7 +15,8 @@ const atOnce = 30;
 /** The edges of the map as a table, in their order. */
 export function CallsTable({ edges, links }: { edges: GraphEdge[]; links: Links }) {
   const [most, setMost] = useState(atOnce);
-  const rows = useMemo(() => edges.slice(0, most).map((e) => <Row key={JSON.stringify([e.from, e.to])} edge={e} links={links} />), [edges, links, most]);
+  const busiest = useMemo(() => busiestOf(edges.map((e) => e.now)), [edges]);
+  const rows = useMemo(() => edges.slice(0, most).map((e) => <Row key={JSON.stringify([e.from, e.to])} edge={e} busiest={busiest} links={links} />), [edges, links, most]);
   return (
     <section class="panel" aria-labelledby="map-calls">
       <div class="panel-head">
@@ -48,7 +50,7 @@ export function CallsTable({ edges, links }: { edges: GraphEdge[]; links: Links 
   );
 }
 
-function Row({ edge: e, links }: { edge: GraphEdge; links: Links }) {
+function Row({ edge: e, busiest, links }: { edge: GraphEdge; busiest: number; links: Links }) {
   const spans = edgeSpans(links.node(e.from), links.node(e.to), links.time);
   const end = (name: string) => <a href={links.centre(name)} title={name}><NodeName node={links.node(name)} /></a>;
   return (
@@ -58,8 +60,8 @@ function Row({ edge: e, links }: { edge: GraphEdge; links: Links }) {
       <td>{e.trouble?.map((t) => <span key={t} class={`map-state ${toneOfTrouble(e, t)}`}>{t}</span>)}{e.problem && !e.trouble && <span class={`map-state ${toneOf(e)}`}>incident</span>}{e.new && <span class="map-state">new</span>} <IncidentFigure of={e.problem} /><Ended of={e} /></td>
       {figures.map((f) => (
         <Fragment key={f.name}>
-          <td class={`number ${toneOfFigure(e, f) ?? ''}`}><Figure figure={f} of={e} spans={spans} /></td>
-          <td class="before">{beforeText(f, e)}</td>
+          <td class={`number ${toneOfFigure(e, f) ?? ''}`}><Figure figure={f} of={e} spans={spans} busiest={busiest} /></td>
+          <td class="before">{beforeText(f, e, busiest)}</td>
         </Fragment>
       ))}
       <td>

@@ -111,13 +111,16 @@ function hides(label: Point, trail: Point[]): boolean {
 }
 
 /** Positions line labels, and skips any that would overlap, or hide another line. The labels of one box's lines go at
- * their far ends, where each has its own row, and may hide the lines that are dimmed meanwhile. */
+ * their far ends, where each has its own row, and may hide the lines that are dimmed meanwhile. An unhealthy line must
+ * not be the one without a label, so that may hide other lines, and stand anywhere on its own. */
 export function placeLabels(lines: Line[], d: Drawing, which: number[], of = -1): (Point & { line: number })[] {
   const placed: (Point & { line: number })[] = [];
   for (const line of which.slice(0, mostLabels)) {
     const isClear = (p: Point): boolean => of >= 0 || d.trails.every((trail, other) => other === line || !hides(p, trail));
     const wishes = lines[line].to === of ? [...d.labels[line]].reverse() : d.labels[line];
-    const free = wishes.find((p) => placed.every((q) => Math.abs(p.x - q.x) >= leastGap - 8 || Math.abs(p.y - q.y) >= nodeHeight) && isClear(p));
+    const hasRoom = (p: Point): boolean => placed.every((q) => Math.abs(p.x - q.x) >= leastGap - 8 || Math.abs(p.y - q.y) >= nodeHeight);
+    const middles = d.trails[line].filter((_, i) => i % (curveSteps + 1) === curveSteps / 2);
+    const free = wishes.find((p) => hasRoom(p) && isClear(p)) ?? (isUnhealthy(lines[line]) ? [...wishes, ...middles].find(hasRoom) : undefined);
     if (free) placed.push({ ...free, line });
   }
   return placed;

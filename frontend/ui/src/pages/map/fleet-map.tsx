@@ -5,16 +5,15 @@ import { IconButton } from '../../components/icon-button';
 import { useGradual } from '../../components/use-gradual';
 import { useSize } from '../../components/use-size';
 import { plural } from '../../model/format';
-import { incidentFigure } from '../../model/health';
 import type { GraphNode } from '../../model/service-map';
-import { endedBriefly, isUnhealthy } from '../../model/trouble';
+import { isUnhealthy } from '../../model/trouble';
 import { draw, gapFor, layOut, placeLabels, strokes, type Point } from './drawing';
 import type { Box, Fleet } from './fleet';
 import { nodeHeight, nodeWidth } from './layers';
 import type { Links } from './links';
 import { KindIcon, MainFigures, NodeName } from './node-name';
 import { readable, useView } from './use-view';
-import { byUrgency, healthWords, kindWords, toneOf } from './words';
+import { byUrgency, healthWords, kindWords, stateOfNode, toneOf } from './words';
 
 /** Up to this many lines, all may be labelled. Above it, only unhealthy lines or those of the hovered box are. */
 const fewLines = 16;
@@ -119,11 +118,10 @@ function BoxLink({ box, place, at, first, links }: { box: Box; place: number; at
   );
 }
 
-/** The second line of a node: the figure of its incident, the times of trouble that is over, or else errors and p95. */
+/** The second line of a node. */
 function NodeState({ node: n }: { node: GraphNode }) {
-  if (n.problem?.isCause) return <span aria-hidden="true"><span class={toneOf(n)}>{incidentFigure(n.problem, true)}</span></span>;
-  if (endedBriefly(n)) return <span aria-hidden="true">{endedBriefly(n)}</span>;
-  return <MainFigures of={n} brief />;
+  const state = stateOfNode(n);
+  return state ? <span aria-hidden="true"><span class={isUnhealthy(n) ? toneOf(n) : undefined}>{state}</span></span> : <MainFigures of={n} brief />;
 }
 
 /** Returns the initial box: a search match, else the most unhealthy box, else the leftmost. */

@@ -66,3 +66,9 @@ test('a label hides no other edge', () => {
   assert.deepEqual(labelled([[1, 0], [2, 0], [3, 0]], 170), ['start', 'start', 'start']);
   assert.equal(labelled([[1, 0], [2, 0], [3, 0]], 48).length, 2, 'in a narrow gap, the middle label would hide the outer edges');
 });
+
+test('a failing edge has its label even where that hides another edge', () => {
+  const edges: [number, number][] = [[1, 0], [2, 0], [3, 0]];
+  const lines = edges.map(([from, to], i) => ({ from, to, trouble: i === 1 ? ['failing'] : undefined }) as Line);
+  assert.ok(placeLabels(lines, draw(layers(4, edges), 48), [1, 0, 2]).some(({ line }) => line === 1));
+});

@@ -31,12 +31,12 @@ export function NodeName({ node }: { node: GraphNode }) {
 
 /** Shows rate, errors and p95 for sighted users, and highlights unhealthy values. brief omits the rate, and narrow
  * rounds a count to thousands. */
-export function MainFigures({ of, brief, narrow }: { of: Health; brief?: boolean; narrow?: boolean }) {
+export function MainFigures({ of, brief, narrow, busiest }: { of: Health; brief?: boolean; narrow?: boolean; busiest?: number }) {
   if (of.failedStage && of.trouble?.includes('failing') && failsInStages(of)) {
     return <span class="map-figures" aria-hidden="true"><span class="failing">{groupDigits(of.failedStage.errors)}</span><span class="failing">failed</span></span>;
   }
   const isLong = narrow && of.now.rate < 1 && of.now.calls >= 1000;
-  const text = (f: (typeof mainFigures)[number]): string => (isLong && f.name === 'Calls' ? `${Math.round(of.now.calls / 1000)}k calls` : f.of(of.now));
+  const text = (f: (typeof mainFigures)[number]): string => (isLong && f.name === 'Calls' ? `${Math.round(of.now.calls / 1000)}k calls` : f.of(of.now, busiest));
   return (
     <span class="map-figures" aria-hidden="true">
       {of.now.calls === 0 ? <span class={toneOf(of)}>no calls</span>
@@ -46,12 +46,12 @@ export function MainFigures({ of, brief, narrow }: { of: Health; brief?: boolean
 }
 
 /** One figure of a node or an edge. The rate and the errors link to their spans. */
-export function Figure({ figure, of: { now }, spans }: { figure: (typeof figures)[number]; of: Health; spans?: CountedSpans }) {
+export function Figure({ figure, of: { now }, spans, busiest }: { figure: (typeof figures)[number]; of: Health; spans?: CountedSpans; busiest?: number }) {
   const failed = figure.name === 'Errors';
-  if (!spans || !(failed || figure.name === 'Calls')) return <>{figure.of(now)}</>;
+  if (!spans || !(failed || figure.name === 'Calls')) return <>{figure.of(now, busiest)}</>;
   return (
     <>
-      <Count n={failed ? now.errors : now.calls} of={{ ...spans, failed }}>{figure.of(now)}</Count>
+      <Count n={failed ? now.errors : now.calls} of={{ ...spans, failed }}>{figure.of(now, busiest)}</Count>
       {failed && <OtherOutcomes of={now} spans={spans} />}
     </>
   );

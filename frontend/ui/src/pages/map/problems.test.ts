@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Finding } from '../../model/answers';
 import { silentServices } from '../../model/health';
-import type { Graph } from '../../model/service-map';
+import type { Graph, Health } from '../../model/service-map';
 import { markedGraph } from './problems';
-import { toneOf } from './words';
+import { stateOfNode, toneOf } from './words';
 
 test('the slow edges on the way to a major incident have its colour', () => {
   const incident = { service: 'books', dependency: 'pg', origin: 'dependency', suffering: ['web', 'admin'], severity: 'major', since: 0 } as Finding;
@@ -43,4 +43,13 @@ test('an ended slowdown marks its cause and its callers, also without a previous
   const marked = markedGraph({ nodes, edges: [] } as unknown as Graph, { open: [], firing: [], ended });
   const slow = [{ trouble: 'slower', since: 1, until: 2 }];
   assert.deepEqual(marked.nodes.map((n) => n.ended), [slow, slow, undefined]);
+});
+
+test('a red node never shows only healthy figures', () => {
+  const now = { calls: 500, errors: 0, rate: 0.1, mean: 0.005, p50: 0.005, p95: 0.00664 };
+  const state = (more: Partial<Health>): string => stateOfNode({ now, ...more });
+  assert.equal(state({ problem: { text: 'silent since 12:31', rank: 6, silent: true, incidents: [] } }), 'silent since 12:31');
+  assert.equal(state({ problem: { text: 'alert firing', rank: 4, incidents: [] } }), 'alert firing');
+  assert.equal(state({ trouble: ['gone'] }), 'no calls any more');
+  assert.deepEqual([state({}), state({ trouble: ['slower'] })], ['', '']);
 });

@@ -1,18 +1,19 @@
 import type { Figures, NodeKind } from '../../api/graph';
-import { formatCalls, formatCallsBefore, formatPercent, formatPercentile, formatSeconds } from '../../model/figures';
+import { formatCallsBefore, formatCallsIn, formatPercent, formatPercentile, formatSeconds } from '../../model/figures';
 import { plural } from '../../model/format';
 import { byProblem, incidentFigure } from '../../model/health';
 import { failedWaitsText } from '../../model/row-order';
 import type { Health } from '../../model/service-map';
-import { endedWords, marksFigure } from '../../model/trouble';
+import { endedBriefly, endedWords, marksFigure } from '../../model/trouble';
 
 export const kindWords: Record<NodeKind, string> = {
   service: 'service', database: 'database', cache: 'cache', queue: 'queue', external: 'external service', user: 'external callers',
 };
 
-/** The call metrics, each with its name and the unhealthy state that it indicates. */
+/** The call metrics, each with its name and the unhealthy state that it indicates. In a column, the calls take the
+ * highest rate of its rows. */
 export const figures = [
-  { name: 'Calls', trouble: 'gone', of: (f: Figures) => formatCalls(f) },
+  { name: 'Calls', trouble: 'gone', of: (f: Figures, busiest = f.rate) => formatCallsIn(f, busiest) },
   { name: 'Errors', trouble: 'failing', of: (f: Figures) => (f.calls ? formatPercent(f.errors / f.calls) : '–') },
   { name: 'p50', trouble: null, of: (f: Figures) => (f.p50 ? formatPercentile(f.p50) : '–') },
   { name: 'p95', trouble: 'slower', of: (f: Figures) => (f.p95 ? formatPercentile(f.p95) : '–') },
@@ -24,9 +25,9 @@ const [rate, errors, , p95] = figures;
 export const mainFigures = [rate, errors, p95];
 
 /** One figure of the previous period. */
-export function beforeText(f: (typeof figures)[number], { now, before }: Health): string {
+export function beforeText(f: (typeof figures)[number], { now, before }: Health, busiest?: number): string {
   if (!before) return '–';
-  return f === rate ? formatCallsBefore(before, now) : f.of(before);
+  return f === rate ? formatCallsBefore(before, now, busiest) : f.of(before);
 }
 
 /** The class that colours something by its health. An incident has the colour of its card, whatever its kind. */
@@ -59,6 +60,15 @@ export function troubleText(h: Health): string {
     // A few very slow calls raise the mean alone.
     return before && now.p95 < 1.2 * before.p95 ? change('mean', (f) => formatSeconds(f.mean)) : change('p95', p95.of);
   }).join(', ');
+}
+
+/** Says what is wrong with a node where its errors and p95 would not, such as those of a consumer before it fell
+ * silent. It is empty if those figures are to be shown. */
+export function stateOfNode(h: Health): string {
+  if (h.problem?.isCause) return incidentFigure(h.problem, true);
+  if (h.problem?.silent) return h.problem.text;
+  if ([errors, p95].some((f) => toneOfFigure(h, f)) || (marksFigure(h, 'failing') && failsInStages(h))) return '';
+  return h.problem?.text ?? (h.trouble ? troubleText(h) : endedBriefly(h));
 }
 
 /** "incident since 12:31, errors 0 % → 30 %", or else what the time range shows. */

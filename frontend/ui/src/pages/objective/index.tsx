@@ -59,7 +59,7 @@ function Details({ rule, of: o, mayEdit }: { rule: Rule; of: Objective; mayEdit:
           : {objectiveWords(o)}
         </p>
         <div class="page-links">
-          <MuteButton of={{ name: rule.name }} mutes={rule.mutes} names={[rule.name]} />
+          <MuteButton of={{ name: rule.name }} mutes={rule.mutes} names={[rule.name]} explains />
           {rule.stored?.id && mayEdit && <a class="button" href={href('/alert', { id: rule.stored.id })}>Edit</a>}
         </div>
       </header>

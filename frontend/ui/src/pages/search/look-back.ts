@@ -1,13 +1,19 @@
 import { APIError, type Answer } from '../../api/http';
 import { getPasted } from '../../api/summaries';
 import { parseLookback } from '../../model/durations';
-import type { SearchForm } from '../../model/search-form';
+import { timeRange, type SearchForm } from '../../model/search-form';
 import type { ListQuery, Pasted } from '../../model/summaries';
 
 /** The successively longer ranges in which to look for pasted text. Tickets are often older than an hour. */
 const steps = ['24h', '7d', '30d'];
 
 export type Covered = Pick<SearchForm, 'lookback' | 'start' | 'end'>;
+
+/** Returns the steps that reach further back than a range that has been searched. */
+export function stepsBeyond(searched: SearchForm, now: number): string[] {
+  const from = (timeRange(searched, now)?.from ?? 0) / 1000;
+  return steps.filter((lookback) => now - parseLookback(lookback)! < from);
+}
 
 export interface LookedBack extends Pasted {
   /** The range that was searched, if it is longer than the requested range. */

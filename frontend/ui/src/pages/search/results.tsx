@@ -9,7 +9,7 @@ import { hidesOwnService } from '../../components/tenant';
 import { Banner, IncompleteBanner } from '../../components/banner';
 import { Message } from '../../components/message';
 import { NoSpansYet } from '../../components/no-spans';
-import { asTraceQL, countedQuery, excluding, keeping, ofOneSpan } from '../../model/browse';
+import { countedQuery, excluding, keeping, searchOfPasted } from '../../model/browse';
 import { present } from '../../model/clock';
 import { roundDuration } from '../../model/durations';
 import { formatDuration, groupDigits, plural } from '../../model/format';
@@ -21,6 +21,7 @@ import { NothingFound, useNoSpans } from './empty';
 import { FoundAs } from './found-as';
 import { Head } from './head';
 import { TraceRows } from './list';
+import { LookFurther } from './look-further';
 import { Scatter } from './scatter';
 import { Skeleton } from './skeleton';
 import { traceHref } from './trace-href';
@@ -129,6 +130,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
       <Head address={address} found={found} shown={shown.length} area={area} every={every} setEvery={setEvery} onView={onView} link={link}
         unfinished={preview ? `so far${running ? ', searching older ones…' : ''}` : ''} onUse={use} onClear={() => setArea(null)} />
       <FoundAs found={found} />
+      {list.length > 0 && !preview && <LookFurther found={found} link={link} />}
       {list.length === 0
         ? <NothingFound found={found} byID={byID} link={link} />
         : (
@@ -148,14 +150,13 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
 }
 
 function BrowseSearch({ found, link, ...state }: Pick<Props, 'link'> & { found: Found; version: string; isStale: boolean }) {
-  const form = ofOneSpan({ ...found.form, ...found.pasted?.covered }, found.traceQL, found.pasted !== undefined);
-  if (!form) return null;
-  // The server applies the other fields after q, but an exclusion must see only the spans that they select.
-  const whole = asTraceQL(form, found.traceQL) ?? form;
+  const form = found.pasted ? searchOfPasted({ ...found.form, ...found.pasted.covered }, found.traceQL) : found.form;
+  const linkOf = (narrow: string): string => link({ ...form, narrow });
+  const counted = { ...form, q: found.implied ?? form.q };
   return (
-    <Browse {...state} q={found.form.q} linkOf={(q) => link({ ...found.form, q })}
-      only={(condition) => link({ ...form, q: keeping(form.q, condition) })} except={(condition) => link({ ...whole, q: excluding(whole.q, condition) })}
-      request={JSON.stringify(form)} get={(signal) => getFrequentValues(countedQuery(form, found), signal)} />
+    <Browse {...state} q={form.narrow} linkOf={linkOf}
+      only={(condition) => linkOf(keeping(form.narrow, condition))} except={(condition) => linkOf(excluding(form.narrow, condition))}
+      request={JSON.stringify(counted)} get={(signal) => getFrequentValues(countedQuery(counted, found), signal)} />
   );
 }
 

@@ -28,6 +28,8 @@ export interface Found extends Omit<Listing, 'traces'> {
   missing: string[];
   /** The same search in TraceQL. Empty for traces listed by ID and for service graph edges. */
   traceQL: string;
+  /** The TraceQL that stands in for the form's if that has no conditions, to leave Clew's own spans out. */
+  implied?: string;
   /** The result of looking up pasted text. */
   pasted?: LookedBack;
   /** The time of the request, in milliseconds. */
@@ -122,9 +124,9 @@ async function find(
   };
   const ofListing = ({ value, incomplete }: Answer<Listed>): Answer<Found> => {
     // If the user has asked for no span, none is shown as the match.
-    const list = ofOthers ? value.traces.map((t) => ({ ...t, match: undefined })) : value.traces;
+    const list = ofOthers && !form.narrow ? value.traces.map((t) => ({ ...t, match: undefined })) : value.traces;
     const keys = ofOthers ? [] : value.keys;
-    return { value: { ...common, list, keys, more: value.more, traceQL: searchTraceQL(asked, keys, value.overruled) }, incomplete };
+    return { value: { ...common, list, keys, implied: ofOthers ? otherSpans : undefined, more: value.more, traceQL: searchTraceQL(asked, keys, value.overruled) }, incomplete };
   };
   return ofListing(await newestFirst(query, signal, ask, onNewest && ((a) => onNewest(ofListing(a)))));
 }

@@ -8,7 +8,7 @@ import { Ended, ProblemTag } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useVisibleRows } from '../../components/use-visible-rows';
 import { edgeSpans } from '../../model/counted';
-import { formatCalls, formatCallsBefore, formatPercent, formatPercentile } from '../../model/figures';
+import { busiestOf, formatCallsBefore, formatCallsIn, formatPercent, formatPercentile } from '../../model/figures';
 import { byProblem, type Known } from '../../model/health';
 import type { Graph, GraphEdge, GraphNode } from '../../model/service-map';
 import { serviceOfNode, type ServiceID } from '../../model/services';
@@ -41,6 +41,7 @@ function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; othe
   const [shown, end] = useVisibleRows(edges.length);
   if (edges.length === 0) return <p class="nothing">None in this time range.</p>;
   const nodes = new Map(graph.nodes.map((n) => [n.name, n]));
+  const busiest = busiestOf(edges.map((e) => e.now));
   const sorted = edges.toSorted((a, b) => byProblem(a, b) || (b.trouble?.length ?? 0) - (a.trouble?.length ?? 0) || b.now.calls - a.now.calls);
   return (
     <div class="figures-frame">
@@ -55,7 +56,7 @@ function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; othe
             return (
               <tr key={`${from}\n${to}`}>
                 <th scope="row"><NodeLink node={nodes.get(name)!} /><ProblemTag of={problem} /><Ended of={e} /> <FailedStage of={e} /></th>
-                <Figure now={<Count n={now.calls} of={spans}>{formatCalls(now)}</Count>} was={marksFigure(e, 'gone') && (before ? formatCallsBefore(before, now) : '')} />
+                <Figure now={<Count n={now.calls} of={spans}>{formatCallsIn(now, busiest)}</Count>} was={marksFigure(e, 'gone') && (before ? formatCallsBefore(before, now, busiest) : '')} />
                 <Figure now={<ErrorShare of={now} spans={spans} />} was={now.calls > 0 && marksFigure(e, 'failing') && (before ? formatPercent(before.errors / before.calls) : '')}>
                   <OtherOutcomes of={now} spans={spans} />
                 </Figure>

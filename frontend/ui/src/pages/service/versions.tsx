@@ -8,7 +8,7 @@ import { ReleaseVerdict } from '../../components/verdict';
 import { UnlessHidden } from '../../components/hidden';
 import type { CountedSpans } from '../../model/counted';
 import { environmentWords, noEnvironment } from '../../model/environments';
-import { clockTime, formatCalls, formatPercentile } from '../../model/figures';
+import { busiestOf, clockTime, formatCallsIn, formatPercentile } from '../../model/figures';
 import { inService, type ServiceID } from '../../model/services';
 import { serviceSubject } from '../../model/subject';
 import { ofVersion, spanset } from '../../model/traceql';
@@ -62,7 +62,7 @@ function List({ service, spans = inService(service), all, range }: Props & { all
                   <span class="quiet kind">{seen(v)}</span>
                 </div>
               </th>
-              <td class="number"><Count n={v.calls} of={callsIn(v)} params={placeOf(v)}>{formatCalls(v)}</Count></td>
+              <td class="number"><Count n={v.calls} of={callsIn(v)} params={placeOf(v)}>{formatCallsIn(v, busiestOf(rows))}</Count></td>
               <td class="number"><ErrorShare of={v} spans={callsIn(v)} params={placeOf(v)} /><OtherOutcomes of={v} spans={callsIn(v)} params={placeOf(v)} /></td>
               {[formatPercentile(v.p50), formatPercentile(v.p95)].map((f, i) => <td key={i} class="number">{f}</td>)}
             </tr>

@@ -9,7 +9,7 @@ import { subjectHref } from '../../components/doors';
 import { Segmented } from '../../components/segmented';
 import { useTitle } from '../../components/use-title';
 import { excluding, keeping } from '../../model/browse';
-import { differenceWords, listedWords, readClaim, readNarrowing, spansRequest, type Claim } from '../../model/counted';
+import { differenceWords, headingOfCount, listedWords, readClaim, readNarrowing, spansRequest, type Claim } from '../../model/counted';
 import { clockRange } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
 import { otherOutcome, outcomeChoices, outcomeWords } from '../../model/outcomes';
@@ -55,7 +55,7 @@ export function TracesTab(of: TabProps) {
   return (
     <section class="panel listed-traces" aria-label="Traces" aria-busy={got.state === 'loading'}>
       <div class="panel-head">
-        <h2><bdi>{what[0].toUpperCase() + what.slice(1)}</bdi></h2>
+        <h2 class="clamped" title={what}><bdi>{headingOfCount(what)}</bdi></h2>
         {of.subject && isNarrowed && <a href={subjectHref(of.subject, 'traces')}>All calls</a>}
         {!query.has('group') && !query.has('incident') && (
           <Segmented<string> label="Status" value={failed ? 'failed' : outcome ?? ''}

@@ -1,13 +1,13 @@
 // Stores the user's query history and saved queries in the browser.
+import type { SavedView } from '../../../api/saved-queries';
 import { account, chosenTenant } from '../../../state/login';
 import { apiURL } from '../../../state/router';
 import { createStore, type Store } from '../../../state/store';
 import { seal, unseal } from './vault';
 
-export interface KeptQuery {
+export interface KeptQuery extends SavedView {
   /** For a history entry, the name is the query. */
   name: string;
-  query: string;
   /** Milliseconds since 1970. */
   at: number;
 }
@@ -74,9 +74,9 @@ export const history = keptList('history');
 /** By name. */
 export const own = keptList('queries');
 
-/** Adds a query to the history. */
-export function remember(q: string): void {
-  const query = q.trim();
+/** Adds a query to the history, which has it once, with its last grouping and selection. */
+export function remember(view: SavedView): void {
+  const query = view.query.trim();
   if (/^(\{\s*\})?$/.test(query) || query.length > maxQueryLength) return;
-  history.change((list) => [{ name: query, query, at: Date.now() }, ...list.filter((h) => h.query !== query)].slice(0, maxHistory));
+  history.change((list) => [{ ...view, name: query, query, at: Date.now() }, ...list.filter((h) => h.query !== query)].slice(0, maxHistory));
 }

@@ -1,20 +1,22 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { SavedView } from '../../../api/saved-queries';
 import { Icon } from '../../../components/icon';
 import { LazyTab } from '../../../components/lazy-tab';
 
 const loadPanel = () => import('./panel');
 
 interface Props {
-  /** The editor's current text, which is what gets saved. */
-  query: string;
-  onPick: (query: string) => void;
+  /** What gets saved. Its query is the editor's current text. */
+  view: SavedView;
+  selectsTime: boolean;
+  onPick: (view: SavedView) => void;
 }
 
 /** The minimum distance between the panel and the window's edges. */
 const margin = 8;
 
 /** A button that opens the saved queries and the history. */
-export function SavedQueries({ query, onPick }: Props) {
+export function SavedQueries({ onPick, ...saved }: Props) {
   const [open, setOpen] = useState(false);
   const frame = useRef<HTMLDivElement>(null);
   const button = useRef<HTMLButtonElement>(null);
@@ -57,7 +59,7 @@ export function SavedQueries({ query, onPick }: Props) {
       {open && (
         <div class="saved-panel" ref={panel} role="dialog" aria-label="Saved queries and history" tabIndex={-1}>
           <LazyTab load={loadPanel}>
-            {(code) => <code.SavedPanel query={query.trim()} onPick={(q) => { close(); onPick(q); }} onRemoved={() => panel.current?.focus()} />}
+            {(code) => <code.SavedPanel {...saved} onPick={(q) => { close(); onPick(q); }} onRemoved={() => panel.current?.focus()} />}
           </LazyTab>
         </div>
       )}

@@ -1,13 +1,22 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import type { SavedView } from '../../../api/saved-queries';
 import { IconButton } from '../../../components/icon-button';
 import { formatAgo } from '../../../model/format';
+import { selectionWords } from '../../../model/selection';
+import { shortField } from '../../../model/traceql-query';
 import type { KeptQuery } from './history';
+
+/** "grouped by plan, selection: failed". It is empty for a query alone. */
+export function viewWords({ groupBy, selection }: SavedView): string {
+  const selected = selection && selectionWords({ spanset: selection, from: null, to: null });
+  return [groupBy && `grouped by ${shortField(groupBy)}`, selected && `selection: ${selected}`].filter(Boolean).join(', ');
+}
 
 interface Props<Q> {
   title: string;
   queries: Q[];
-  onPick: (query: string) => void;
+  onPick: (view: SavedView) => void;
   /** Absent if the user may not delete queries. */
   onRemove?: (q: Q) => void;
   /** The label of the confirmation button for a deletion. */
@@ -27,9 +36,10 @@ export function QueryList<Q extends KeptQuery & { by?: string }>({ title, querie
         <ul>
           {queries.map((q) => (
             <li key={q.name}>
-              <button type="button" class="saved-pick" title={q.query} onClick={() => onPick(q.query)}>
+              <button type="button" class="saved-pick" title={q.query} onClick={() => onPick(q)}>
                 {q.name !== q.query && <bdi class="saved-name">{q.name}</bdi>}
-                <code>{q.query}</code>
+                <code>{q.query || 'All spans'}</code>
+                {viewWords(q) && <bdi class="saved-view">{viewWords(q)}</bdi>}
                 <span class="saved-when">{q.by && <><bdi>{q.by}</bdi>, </>}{formatAgo(BigInt(Math.round(q.at)) * 1_000_000n)}</span>
               </button>
               {onRemove && (

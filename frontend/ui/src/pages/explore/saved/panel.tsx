@@ -1,14 +1,17 @@
 import { useState } from 'preact/hooks';
 import { APIError } from '../../../api/http';
-import { deleteTeamQuery, getTeamQueries, saveTeamQuery, type TeamQueries } from '../../../api/saved-queries';
+import { deleteTeamQuery, getTeamQueries, saveTeamQuery, type SavedView, type TeamQueries } from '../../../api/saved-queries';
 import { useAnswer } from '../../../api/use-answer';
 import { useStore } from '../../../state/store';
+import { sentence } from '../../../model/format';
 import { history, maxOwn, maxQueryLength, own, type KeptQuery } from './history';
-import { QueryList } from './list';
+import { QueryList, viewWords } from './list';
 
 interface Props {
-  query: string;
-  onPick: (query: string) => void;
+  view: SavedView;
+  /** Whether the selection is also limited in time, which a saved query cannot be. */
+  selectsTime: boolean;
+  onPick: (view: SavedView) => void;
   /** Called when the focused button has been removed. */
   onRemoved: () => void;
 }
@@ -19,7 +22,7 @@ const filterAbove = 8;
 const sameName = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
 
 /** Saves the query under a name, and lists the reader's own queries, the team's, and the history. */
-export function SavedPanel({ query, onPick, onRemoved }: Props) {
+export function SavedPanel({ view, selectsTime, onPick, onRemoved }: Props) {
   const mine = useStore(own);
   const recent = useStore(history);
   const asked = useAnswer('team', getTeamQueries);
@@ -36,14 +39,15 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
     return false;
   };
   const complete = (): boolean => {
-    if (!query) return refuse('Write a query first.');
-    if (query.length > maxQueryLength) return refuse(`A saved query has at most ${maxQueryLength} characters.`);
+    const text = Object.values(view).join('');
+    if (!text) return refuse('Write a query first, or choose a grouping.');
+    if (text.length > maxQueryLength) return refuse(`A saved query has at most ${maxQueryLength} characters.`);
     return name !== '' || refuse('Give the query a name.');
   };
   const saveOwn = (): void => {
     if (!complete()) return;
     if (mine.length >= maxOwn && !taken(mine)) return void refuse(`You have ${maxOwn} queries: delete one first.`);
-    const kept = own.change((list) => [...list.filter((q) => !sameName(q.name, name)), { name, query, at: Date.now() }].sort((a, b) => a.name.localeCompare(b.name)));
+    const kept = own.change((list) => [...list.filter((q) => !sameName(q.name, name)), { name, ...view, at: Date.now() }].sort((a, b) => a.name.localeCompare(b.name)));
     if (!kept) return void refuse('This browser cannot store the query. It will be lost when you close the page.');
     setStatus({ text: 'Saved in this browser.', bad: false });
     setTyped('');
@@ -61,7 +65,7 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
     }
   };
   const saveTeam = async (): Promise<void> => {
-    if (complete() && await changeTeam(saveTeamQuery(name, query, taken(team?.queries)), 'Saved for the team.')) setTyped('');
+    if (complete() && await changeTeam(saveTeamQuery(name, view, taken(team?.queries)), 'Saved for the team.')) setTyped('');
   };
   const remove = (list: typeof own) => (gone: KeptQuery): void => {
     list.change((all) => all.filter((q) => q.name !== gone.name));
@@ -75,9 +79,9 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
   };
 
   const words = filter.toLowerCase().split(/\s+/);
-  const shown = <Q extends KeptQuery>(list: Q[]): Q[] => list.filter((q) => words.every((w) => `${q.name} ${q.query}`.toLowerCase().includes(w)));
+  const shown = <Q extends KeptQuery>(list: Q[]): Q[] => list.filter((q) => words.every((w) => `${q.name} ${q.query} ${viewWords(q)}`.toLowerCase().includes(w)));
   const none = (list: KeptQuery[], text: string): string => (list.length > 0 ? 'No query matches the filter.' : text);
-  const reason = team?.reason && `${team.reason[0].toUpperCase()}${team.reason.slice(1)}.`;
+  const reason = team?.reason && sentence(team.reason);
   return (
     <>
       <div class="saved-form">
@@ -88,6 +92,7 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
           {taken(team?.queries) ? 'Replace the team’s query' : 'Save for the team'}
         </button>
         <p class={status.bad ? 'bad' : 'quiet'} role="status">{status.text}</p>
+        {selectsTime && <p class="quiet">A saved query opens in any time range, so it does not keep the times of the selection. The address of this page does.</p>}
         {reason && <p class="quiet" id="saved-reason">{reason}</p>}
         {(filter || mine.length + recent.length + (team?.queries.length ?? 0) > filterAbove) && (
           <input type="search" class="saved-filter" aria-label="Filter the queries" placeholder="Filter the queries" value={filter}

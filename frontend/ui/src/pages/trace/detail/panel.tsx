@@ -43,6 +43,9 @@ interface Props {
 /** A span with more attributes than this has a filter for them. */
 const filterAbove = 12;
 
+/** A longer name may not fit into the two lines of the heading. */
+const longName = 60;
+
 /** The details panel of one span. */
 export function DetailPanel({ source, analysis, span: i, width, patterns, clock, filter, onFilter, onSpan, onClose }: Props) {
   const { t, self, path, warnings } = analysis;
@@ -70,7 +73,7 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
       <header class="detail-head">
         <div>
           <ServiceName name={serviceOf(t, i)} />
-          <h2><bdi>{nameOf(t, i)}</bdi></h2>
+          <h2 class="clamped" title={nameOf(t, i)}><bdi>{nameOf(t, i)}</bdi></h2>
           {!source.file && (
             <SpanDoors trace={source.id} span={s.spanId} service={serviceOf(t, i)} name={nameOf(t, i)} at={at}>
               <a href={href('/compare', { a: source.id, span: s.spanId })}>Compare with a typical span</a>
@@ -114,6 +117,12 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
           <Fact name="Span ID" wide><code>{s.spanId}</code><CopyButton text={s.spanId} what="span ID" /></Fact>
           {s.traceState && <Fact name="Trace state" wide><code>{s.traceState}</code></Fact>}
         </dl>
+        {nameOf(t, i).length > longName && (
+          <details class="detail-name">
+            <summary>Whole name</summary>
+            <div class="lines-to-copy"><pre dir="auto">{nameOf(t, i)}</pre><CopyButton text={nameOf(t, i)} what="the name" /></div>
+          </details>
+        )}
         {(attributes > filterAbove || filter) && (
           <div class="find detail-filter">
             <Icon name="filter" />

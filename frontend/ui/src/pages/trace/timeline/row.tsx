@@ -1,6 +1,7 @@
 import { ending } from '../../../model/otlp';
 import { otherOutcome, outcomeWords } from '../../../model/outcomes';
 import { formatDuration, groupDigits } from '../../../model/format';
+import { peerToShow } from '../../../model/peer';
 import type { Group } from '../../../model/repeats';
 import { nameOf, serviceOf } from '../../../model/trace';
 import { serviceColor } from '../../../components/service-colors';
@@ -40,16 +41,18 @@ export function Row({ analysis, span: i, row, window: w, pixels, indent, folded,
   const color = serviceColor(service);
   const hidden = folded ? t.size[i] - 1 : 0;
   const note = analysis.notes?.get(t.spans[i].spanId);
+  const peer = note ? '' : peerToShow(t, i, folded);
   const group = repeats.groups.get(i);
   const usual = repeats.outliers.get(i);
   return (
     <div role="row" id={`span-${i}`} data-span={i} class={`row${selected ? ' selected' : ''}${match === null ? '' : match ? ' match' : ' other'}`}
       aria-rowindex={row + 2} aria-level={t.depth[i] + 1} aria-selected={selected} aria-expanded={kids ? !folded : undefined}
       style={{ top: `${row * rowHeight}px`, '--color': color, '--indent': `${t.depth[i] * indent}px` }}>
-      <div role="gridcell" class="name" title={`${service}: ${nameOf(t, i)}${note ? ` (${note})` : ''}`}>
+      <div role="gridcell" class="name" title={`${service}: ${nameOf(t, i)}${peer && ` → ${peer}`}${note ? ` (${note})` : ''}`}>
         {kids ? <i class={folded ? 'toggle folded' : 'toggle'} /> : <i class="leaf" />}
         <b class={parent >= 0 && t.service[parent] === t.service[i] ? 'same' : ''}>{service}</b>
         <bdi>{nameOf(t, i)}</bdi>
+        {peer && <span class="peer">→ <bdi>{peer}</bdi></span>}
         {note && <bdi class="model-note">{withoutNamed(note, nameOf(t, i))}</bdi>}
         {hidden > 0 && <span class="hidden-count" title={`${groupDigits(hidden)} collapsed spans`}>+{groupDigits(hidden)}</span>}
         {group && (

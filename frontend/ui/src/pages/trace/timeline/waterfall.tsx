@@ -2,7 +2,7 @@ import type { ComponentChild, RefObject } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { isUnfolded } from '../../../model/repeats';
 import { rowOf } from '../../../model/rows';
-import { ticks } from '../../../model/ticks';
+import { labelRoom, ticks } from '../../../model/ticks';
 import type { Analysis } from '../analysis';
 import { Row, rowHeight } from './row';
 import { Ruler } from './ruler';
@@ -52,7 +52,7 @@ export function Waterfall(p: Props) {
   const pixels = Math.max(0, p.width - p.nameWidth - timePadding);
   // Indentation must leave room for the names, above all in a narrow column.
   const indent = Math.min(12, (p.nameWidth * (p.nameWidth < 300 ? 0.15 : 0.55)) / Math.max(1, t.levels));
-  const marks = useMemo(() => ticks(w.from, w.to, Math.max(2, Math.floor(pixels / 90))), [w, pixels]);
+  const marks = useMemo(() => ticks(w.from, w.to, Math.max(2, Math.floor(pixels / labelRoom(w.from, w.to)))), [w, pixels]);
 
   // While only the scroll position changes, rows keep their identity, so Preact skips them.
   const made = useMemo(() => new Map<number, ComponentChild>(), [analysis, rows, p.folded, selected, p.marked, w, pixels, indent]);
