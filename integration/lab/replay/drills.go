@@ -59,6 +59,7 @@ var drills = []drill{
 	{"lost-pod", HarmlessOnes, lostPod},
 	{"full-exporter", HarmlessOnes, fullExporter},
 	{"scale-in", HarmlessOnes, scaleIn},
+	{"client-finishes", HarmlessOnes, clientFinishes},
 	{"tail-sampler", HarmlessOnes, tailSampler},
 	{"renamed-service", HarmlessOnes, renamedService},
 	{"renamed-route", HarmlessOnes, renamedRoute},

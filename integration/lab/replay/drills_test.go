@@ -80,6 +80,7 @@ func TestDrills(t *testing.T) {
 		"lost-pod":             {"never", func(a arrived) bool { return a.service == catalog && a.Kind() == ptrace.SpanKindServer }},
 		"full-exporter":        {"never", func(a arrived) bool { return a.service == gateway && a.Kind() == ptrace.SpanKindServer }},
 		"scale-in":             {"never", of(catalog)},
+		"client-finishes":      {"never", of(catalog)},
 		"blip":                 {"never", code(503)},
 		"short-outage":         {"never", code(503)},
 		"warm-up":              {"never", func(a arrived) bool { return a.version == "2" && slow(a) }},

@@ -103,16 +103,29 @@ func (s *scene) hangWorker(quiet period) {
 	s.event(p, mailer)
 }
 
-// scaleIn removes a pod, some minutes after a third of the demand has gone.
+// scaleIn removes a pod, up to five minutes after a third of the demand has gone.
 func scaleIn(s *scene) {
+	s.ownPast = true
 	s.withStep(gateway)
-	removed := s.start.Add(s.between(3, 5))
+	removed := s.start.Add(s.between(0, 5))
 	s.fromStart(func(r *request) {
 		r.unserved = s.rng.IntN(kioskPods) == 0
 		if r.at.After(removed) {
 			r.pod = 1 + s.rng.IntN(kioskPods-1)
 		}
 	})
+	s.event(s.first(8, 8))
+}
+
+// clientFinishes gives one customer a pod to itself, until it has no more requests.
+func clientFinishes(s *scene) {
+	s.ownPast = true
+	s.changes = append(s.changes, func(r *request) {
+		if r.pod == 0 {
+			r.customer = "importer"
+		}
+	})
+	s.fromStart(func(r *request) { r.unserved = r.pod == 0 })
 	s.event(s.first(8, 8))
 }
 

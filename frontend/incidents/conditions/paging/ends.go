@@ -18,7 +18,7 @@ const (
 )
 
 // isCut reports whether the harm of a new condition is long work that has ended at once, or pod by pod. Work that is
-// usually quick has hung until then.
+// usually quick has hung until then. Needed by TestWorkIsJudgedWhenItEnds.
 func (j *judge) isCut(ctx context.Context, e *Entry, c *Condition) bool {
 	if c.Signal == Slow || e.usualSeconds(e.index(c.Onset())) < patience || !j.mayCheck() {
 		return false

@@ -104,10 +104,15 @@ func (s *survey) plus(counts steps, series *rollups.Series) steps {
 	if counts == nil {
 		counts = make(steps, s.steps)
 	}
-	for i := range series.Points {
-		counts[(series.Points[i].Minute-s.first)/surveyStep] += series.Points[i].Calls
-	}
+	addCalls(counts, series, s.first, surveyStep)
 	return counts
+}
+
+// addCalls adds a series to counts whose steps have some minutes, from a first one on.
+func addCalls(counts steps, series *rollups.Series, first, step rollups.Minute) {
+	for i := range series.Points {
+		counts[(series.Points[i].Minute-first)/step] += series.Points[i].Calls
+	}
 }
 
 // typeOf returns the type of the entry that a series of operations may belong to, or "" if it has no requests.

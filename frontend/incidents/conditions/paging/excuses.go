@@ -182,7 +182,7 @@ type customer string
 // fires, even if it retries. If it keeps its good requests, all of its harm is to added ones. It returns nil if no customer
 // stands out. Needed by TestOneCustomersAddedRequests.
 func (h *harmCheck) withoutCustomer(ctx context.Context) *discount {
-	ofHarm := h.sharesIn(ctx, h.harmed, h.from, h.to)
+	ofHarm := h.sharesIn(ctx, h.harmed, h.around(h.from, h.to))
 	maps.DeleteFunc(ofHarm, func(_ customer, share float64) bool { return share < customerShare })
 	if len(ofHarm) == 0 {
 		return nil
@@ -234,17 +234,17 @@ func odds(share float64) float64 { return share / max(1-share, 1.0/sampledTraces
 // sharesOfRequests is sharesIn for a sample of the requests that match a query. stored is their number.
 func (h *harmCheck) sharesOfRequests(ctx context.Context, query string, from, to int, stored float64) map[customer]float64 {
 	sample, _ := h.sample(ctx, query, h.within(from, to), sampledTraces, stored)
-	return h.sharesIn(ctx, sample, from, to)
+	return h.sharesIn(ctx, sample, h.around(from, to))
 }
 
 // sharesIn returns the share that each customer has of some traces. Any span of a trace may name it. The result is
 // empty if they cannot be read.
-func (h *harmCheck) sharesIn(ctx context.Context, sample []traceql.TraceMatch, from, to int) map[customer]float64 {
-	keys := semconv.Fact(h.Settings.Customers)
+func (j *judge) sharesIn(ctx context.Context, sample []traceql.TraceMatch, within storage.TimeRange) map[customer]float64 {
+	keys := semconv.Fact(j.Settings.Customers)
 	if len(keys) == 0 {
 		return nil
 	}
-	traces, _ := h.spansIn(ctx, idsOf(sample), h.around(from, to), spans.AnyCustomer(keys), semconv.Fields(keys), spansOfTrace)
+	traces, _ := j.spansIn(ctx, idsOf(sample), within, spans.AnyCustomer(keys), semconv.Fields(keys), spansOfTrace)
 	shares := map[customer]float64{}
 	for _, all := range traces {
 		for _, c := range spans.CustomersIn(all, keys) {

@@ -178,8 +178,8 @@ type hangCheck struct {
 	// services are that of the entry, and those behind it.
 	services       []string
 	before, during minutes
-	// hasSilentPod is set once a check has found one in the entry.
-	hasSilentPod bool
+	// hasSilentPod is set once a check has found one in the entry, and lacksOrphans if it has found hardly any at all.
+	hasSilentPod, lacksOrphans bool
 }
 
 // whole returns during without the first minute of the fall, which is a mix.
@@ -219,15 +219,22 @@ func (h *hangCheck) check(ctx context.Context, least float64) (*Hang, error) {
 	if err != nil {
 		return nil, err
 	}
-	pods, err := h.readPods(ctx, len(orphans) == 0 && h.known == nil) // orphans are enough without them
-	hang := pods.silent(h.node(), len(orphans) > 0, least/h.during.length())
+	pods, err := h.readPods(ctx) // orphans are enough without them
+	silent := pods.silent(h.node(), len(orphans) > 0, least/h.during.length())
 	if len(orphans) == 0 {
 		own := pods.lossOf(h.node())
 		h.hasSilentPod = own.isOfPods(false)
-		return hang, err
+		if silent == nil {
+			return nil, err
+		}
+		if isIdle, err := h.isIdle(ctx, silent); isIdle || err != nil {
+			return nil, err
+		}
+		return &silent.Hang, nil
 	}
-	if hang == nil {
-		hang = placeOf(orphans, pods)
+	hang := placeOf(orphans, pods)
+	if silent != nil {
+		hang = &silent.Hang
 	}
 	if hang.Pods == nil && err == nil {
 		loss := pods.lossOf(hang.Service)
@@ -244,9 +251,14 @@ type orphan struct {
 	trace trace.ID
 }
 
-// orphansIn returns the TraceQL for the orphans of some services. The parent of a server or a consumer is elsewhere.
+// stepsIn returns the condition for the spans of some services whose parents are in the same process.
+func stepsIn(services []string) string {
+	return traffic.And(traffic.OfServices(services), "kind != server", "kind != consumer")
+}
+
+// orphansIn returns the TraceQL for the orphans of some services.
 func orphansIn(services []string) string {
-	return "{ " + traffic.And(traffic.OfServices(services), "nestedSetParent = 0", "kind != server", "kind != consumer") + " }"
+	return "{ " + stepsIn(services) + " && nestedSetParent = 0 }"
 }
 
 // addedOrphans returns a sample of the orphans, if they are far more than usual, and stand for at least some requests.
@@ -255,7 +267,8 @@ func (h *hangCheck) addedOrphans(ctx context.Context, least float64) ([]orphan, 
 	weight := h.weight(from-recentMinutes, h.running())
 	stored := max(h.fall.Share*h.fall.Usual*h.during.length()/weight, sampledTraces)
 	found, err := h.orphans(ctx, h.during, stored)
-	if err != nil || len(found) < minHanging {
+	h.lacksOrphans = len(found) < minHanging
+	if err != nil || h.lacksOrphans {
 		return nil, err
 	}
 	// A service may always have orphans, as for work that a message of an untraced sender starts.
@@ -282,9 +295,9 @@ func (h *hangCheck) addedOrphans(ctx context.Context, least float64) ([]orphan, 
 
 // runningBefore samples the long requests that would have left orphans in the minutes before the fall, if those had been
 // read as soon as the minutes during it are. They may be of any operation, and have ended since.
+// Needed by TestWhatOnlyLooksLikeAHangPagesNobody.
 func (h *hangCheck) runningBefore(ctx context.Context, stored float64) (running float64, err error) {
-	services := traffic.OfServices(h.services)
-	query := fmt.Sprintf("{ %s && duration > %gs } > { %s && kind != server && kind != consumer }", services, patience, services)
+	query := fmt.Sprintf("{ %s && duration > %gs } > { %s }", traffic.OfServices(h.services), patience, stepsIn(h.services))
 	traces, err := h.sample(ctx, query, h.before.within(), sampledTraces, stored)
 	then := timeRange(h.before.from, h.before.to+h.To-h.during.to).End
 	for i := range traces {
@@ -309,6 +322,7 @@ func (h *hangCheck) dateBy(ctx context.Context, usual int, stored float64) error
 }
 
 // orphans samples those of some minutes. If a root has succeeded, only a span between the two is lost.
+// Needed by TestWhatOnlyLooksLikeAHangPagesNobody.
 func (h *hangCheck) orphans(ctx context.Context, in minutes, stored float64) (found []orphan, err error) {
 	query := orphansIn(h.services) + " | select(kind, resource.service.name, resource.service.namespace, span:operation, span:class, " + podFields + ")"
 	traces, err := h.sample(ctx, query, in.within(), sampledTraces, stored)
@@ -339,6 +353,7 @@ func serviceOf(s *spans.Span) rollups.Node {
 }
 
 // losesSingleSpans reports whether the finished requests lack children, as when an exporter's queue is full.
+// Needed by TestWhatOnlyLooksLikeAHangPagesNobody.
 func (h *hangCheck) losesSingleSpans(ctx context.Context) (bool, error) {
 	if h.known != nil {
 		return false, nil
@@ -373,7 +388,11 @@ func placeOf(orphans []orphan, pods podCounts) *Hang {
 	hang := &Hang{}
 	for i := range orphans {
 		n := serviceOf(&orphans[i].Span)
-		byService[n] = append(byService[n], podOf(func(at int) string { return orphans[i].AsText(podKeys[at]) }))
+		var values []string
+		for _, key := range podKeys {
+			values = append(values, orphans[i].AsText(key))
+		}
+		byService[n] = append(byService[n], podOf(values))
 		if len(byService[n]) > len(byService[hang.Service]) {
 			hang.Service = n
 		}

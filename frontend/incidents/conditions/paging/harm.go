@@ -303,6 +303,7 @@ func (h *harmRule) firstOfBusyOutage(now int) int {
 }
 
 // conditionFrom returns the condition for some minutes that meet a rule. It is nil if they have too few requests.
+// Both excuses are needed by TestOnlyLastingHarmAtEntriesPages.
 func (h *harmRule) conditionFrom(first, now int, usual *Baseline) *Condition {
 	sum := h.harmIn(first, now, usual)
 	minutes := float64(now - first)

@@ -18,7 +18,7 @@ const (
 	risingMinutes = 8
 )
 
-// lag is the rule for the signal Lag.
+// lag is the rule for the signal Lag. Its excuses are needed by TestLagIsReadFromWaits.
 type lag struct{ *replay }
 
 func (l lag) fire(restart, now int) *Condition {

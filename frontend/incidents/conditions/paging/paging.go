@@ -17,7 +17,7 @@
 // [Judge] in judge.go reads the counts for it, and then the spans that may excuse a new condition:
 //
 //	entries.go counts.go waits.go  which entries there are, and their minutes
-//	hangs.go pods.go               spans that show that unfinished requests hang, and where
+//	hangs.go pods.go idle.go       spans that show that unfinished requests hang, and where
 //	excuses.go samples.go          one customer's harm, and failures that a retry makes good
 //	ends.go                        long work that a restart has cut
 //	refutations.go moves.go        spans that refute an absence

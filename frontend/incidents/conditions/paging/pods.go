@@ -26,11 +26,10 @@ var podFields = "resource." + strings.Join(podKeys, ", resource.")
 // pod is a value of one of podKeys. The zero value stands for the processes that have none.
 type pod struct{ key, name string }
 
-func podOf(valueOf func(key int) string) pod {
-	for i, key := range podKeys {
-		if name := valueOf(i); name != "" {
-			return pod{key, name}
-		}
+// podOf takes the values of podKeys.
+func podOf(values []string) pod {
+	if i := slices.IndexFunc(values, func(name string) bool { return name != "" }); i >= 0 {
+		return pod{podKeys[i], values[i]}
 	}
 	return pod{}
 }
@@ -38,8 +37,6 @@ func podOf(valueOf func(key int) string) pod {
 // podRates has the requests that a pod finishes in a minute, before a fall and during it.
 type podRates struct {
 	before, during float64
-	// atFirst is the same for the first minutes of a new fall. An autoscaler removes a pod well after the demand has gone.
-	atFirst float64
 	// expected is the stored requests that it should have during the fall.
 	expected float64
 	// wasProbed and isProbed are set if it answers probes before the fall, and during it.
@@ -52,35 +49,34 @@ type podRates struct {
 func (r podRates) isSilent(typical float64) bool {
 	steady := min(r.before, cmp.Or(r.earlier, r.before))
 	isBusy := steady > 0 && r.expected*steady/r.before >= minHanging
-	return isBusy && max(r.atFirst, r.during) <= leftShare*steady && r.during <= typical/2
+	return isBusy && r.during <= leftShare*steady && r.during <= typical/2
 }
 
 type podCounts map[rollups.Node]map[pod]podRates
 
-// readPods sets podRates.atFirst only if it is asked to.
-func (h *hangCheck) readPods(ctx context.Context, withFirst bool) (podCounts, error) {
+// countPods returns the requests and the probes of some services, by pod.
+func (h *hangCheck) countPods(ctx context.Context, services []string, in minutes, step uint32) ([]rollups.Series, error) {
+	r := rollups.Request{From: in.from, To: in.to, Step: step, By: traffic.ByService | traffic.ByReason, Services: services}
+	r.Narrow, r.NoOutgoing, r.MaxBytes = true, true, batchBytes
+	for _, key := range podKeys {
+		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfResource, Key: key})
+	}
+	return h.read(ctx, r)
+}
+
+func (h *hangCheck) readPods(ctx context.Context) (podCounts, error) {
 	all := podCounts{}
 	during := h.whole()
 	earlier := minutes{h.before.from - thinMinutes, h.before.from}
-	windows := []minutes{earlier, h.before, during}
-	if first := (minutes{h.fall.From + 2, h.fall.From + 4}); withFirst && first.to < during.to {
-		windows = append(windows, first)
-	}
-	for _, in := range windows {
-		r := rollups.Request{From: in.from, To: in.to, Step: uint32(in.length()), By: traffic.ByService | traffic.ByReason, Services: h.services}
-		r.Narrow, r.NoOutgoing, r.MaxBytes = true, true, batchBytes
-		for _, key := range podKeys {
-			r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfResource, Key: key})
-		}
-		series, err := h.read(ctx, r)
+	for _, in := range []minutes{earlier, h.before, during} {
+		series, err := h.countPods(ctx, h.services, in, uint32(in.length()))
 		if err != nil {
 			return nil, err
 		}
 		for i := range series {
 			s := &series[i]
 			n := traffic.CallerOf(&s.Key)
-			values := append(s.AttributeValues(), make([]string, len(podKeys))...)
-			p := podOf(func(key int) string { return values[key] })
+			p := podOf(s.AttributeValues())
 			rates := all[n][p]
 			switch stored, _ := s.Points[0].Stored(); {
 			case s.Role == derived.RoleProbe && in == during:
@@ -93,8 +89,6 @@ func (h *hangCheck) readPods(ctx context.Context, withFirst bool) (podCounts, er
 				rates.earlier += s.Points[0].Calls / in.length()
 			case in == during:
 				rates.during += s.Points[0].Calls / in.length()
-			case in != h.before:
-				rates.atFirst += s.Points[0].Calls / in.length()
 			default:
 				rates.before += s.Points[0].Calls / in.length()
 				rates.expected += stored / in.length() * during.length()
@@ -157,25 +151,25 @@ func (l *podLoss) isOfPods(hasOrphans bool) bool {
 	return l.Pods != nil && l.left > max(l.rest, 0) && (goOn || hasOrphans && l.rest > -l.silent)
 }
 
-// silent returns the hang that silent pods show, or nil. Without orphans, a service without silent pods must lack the
-// same requests. For a callee's pods that is the entry. They must lack at least some requests a minute, because among
-// many thin pods one is always silent by chance. A pod of the entry must be frozen, or its only client may have finished.
-func (all podCounts) silent(entry rollups.Node, hasOrphans bool, least float64) *Hang {
+// silent returns the loss of the pods that seem to hang, or nil. Without orphans, a service without silent pods must lack
+// the same requests. For a callee's pods that is the entry. They must lack at least some requests a minute, because among
+// many thin pods one is always silent by chance.
+func (all podCounts) silent(entry rollups.Node, hasOrphans bool, least float64) *podLoss {
 	own := all.lossOf(entry)
 	isSure := hasOrphans
 	var worst podLoss
 	for _, n := range slices.SortedFunc(maps.Keys(all), rollups.Node.Compare) {
 		loss := all.lossOf(n)
-		isSure = isSure || own.isFrozen && loss.Pods == nil && loss.rest >= own.silent/2
+		isSure = isSure || loss.Pods == nil && loss.rest >= own.silent/2
 		if loss.isOfPods(hasOrphans) && loss.silent > worst.silent {
 			worst = loss
 		}
 	}
 	switch {
 	case own.isOfPods(hasOrphans) && isSure:
-		return &own.Hang
+		return &own
 	case own.Pods == nil && worst.Pods != nil && (hasOrphans || worst.silent >= least):
-		return &worst.Hang
+		return &worst
 	}
 	return nil
 }

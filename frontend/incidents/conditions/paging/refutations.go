@@ -281,9 +281,7 @@ func (r *refutation) readEnvironments(ctx context.Context, request rollups.Reque
 		if side[name] == nil {
 			side[name] = make([]float64, r.to)
 		}
-		for _, p := range s.Points {
-			side[name][r.entry.index(p.Minute)] += p.Calls
-		}
+		addCalls(side[name], s, r.entry.First, 1)
 	}
 	return own, others, nil
 }
