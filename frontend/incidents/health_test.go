@@ -195,7 +195,7 @@ func TestLimitOnBytesRemovesTheLeastSevere(t *testing.T) {
 func TestNewMinorIncidentIsRemovedBeforeOldOutage(t *testing.T) {
 	now := time.Now()
 	endedAgo := func(ago time.Duration, severity findings.Severity) *incident {
-		return &incident{Until: now.Add(-ago).UnixMilli(), Finding: &findings.Finding{Severity: severity}}
+		return &incident{ID: string(severity), Until: now.Add(-ago).UnixMilli(), Finding: &findings.Finding{Severity: severity}}
 	}
 	critical := endedAgo(2*keptWhole, findings.Critical)
 	major := endedAgo(2*time.Hour, findings.Major)

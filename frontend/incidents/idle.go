@@ -74,13 +74,3 @@ func (w *worker) pauseUntil(now time.Time, notify bool) (until time.Time, ok boo
 	}
 	return until, until.After(now)
 }
-
-// nextExpiry returns when the retention of the first resolved incident has ended, or zero if there is none.
-func (s *state) nextExpiry(retention time.Duration) (first time.Time) {
-	for _, r := range s.Incidents {
-		if at := time.UnixMilli(r.Until).Add(retention + time.Second); !r.isOpen() && (first.IsZero() || at.Before(first)) {
-			first = at
-		}
-	}
-	return first
-}

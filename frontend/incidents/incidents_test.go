@@ -141,7 +141,7 @@ func (l *lab) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*roll
 	a := &rollups.Answer{}
 	l.set(func() {
 		for name, in := range l.namespaces {
-			if !slices.Equal(r.Attributes, []storage.Field{namespaceField}) {
+			if !slices.Equal(r.Attributes, []storage.Field{{Of: storage.OfResource, Key: "k8s.namespace.name"}}) {
 				a.Series = append(a.Series, rollups.Series{Service: name, Operation: "GET /" + name})
 			} else if slices.Contains(r.Services, name) {
 				for _, namespace := range in {

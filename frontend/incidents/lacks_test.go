@@ -48,30 +48,6 @@ func TestRecordNamesWhatItDidNotExamine(t *testing.T) {
 	})
 }
 
-// A reader may do without causes, but not in a result that others share.
-func TestOnlyOwnDetectionsSkipCauses(t *testing.T) {
-	inShop(t, 1, func(t *testing.T, s *shop) {
-		s.send(visits{to: 40})
-		var last findings.Request
-		s.find = func(_ context.Context, _ spans.Counter, _ tenant.ID, r findings.Request) (*findings.Answer, error) {
-			last = r
-			return &findings.Answer{Unchecked: true}, nil
-		}
-		expect := func(to float64, skips bool) {
-			t.Helper()
-			time.Sleep(time.Until(minute(to)))
-			r := findings.Request{Start: minute(0), End: minute(to), Causes: true, CausesBy: time.Now()}
-			a, err := s.Findings(t.Context(), s.o.Querier, tenant.Single, r)
-			if err != nil || !a.Unchecked || last.CausesBy.IsZero() == skips {
-				t.Errorf("until minute %g: causes by %v in %+v: %v", to, last.CausesBy, a, err)
-			}
-		}
-		expect(29, true)
-		s.roundAt(30)
-		expect(35, false)
-	})
-}
-
 func TestListNamesTheFirstGap(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		const none = 0
@@ -168,7 +144,7 @@ func TestRewordingALackChangesNothing(t *testing.T) {
 		detects bool // a reader who selects an environment does not trust the history
 	}{
 		{findings.LackEnvironmentsOmitted, "too many: some were skipped, so pick one", true},
-		{findings.LackCoarse, olderOmittedEnvironments, false},
+		{findings.LackCoarse, omittedEnvironments.Text, false},
 	} {
 		inShop(t, 1, func(t *testing.T, s *shop) {
 			s.send(visits{to: 20, environment: "a"})
@@ -202,27 +178,13 @@ func TestRewordingALackChangesNothing(t *testing.T) {
 }
 
 func TestLacksOfRelease040(t *testing.T) {
-	for text, want := range map[string]findings.LackKind{
-		"only the 16 busiest environments were examined: select one of the others":                                                                 findings.LackEnvironmentsOmitted,
-		"services were screened in steps of 10 minutes, and only those that stood out were examined by the minute, and by version, region and pod": findings.LackScreened,
-		"services were screened in steps of 10 minutes by all their calls together, which can hide a change in a rare operation":                   findings.LackCoarse,
-		"the time from 2026-03-04 10:00 UTC to 2026-03-04 12:00 UTC was not examined":                                                              findings.LackNotExamined,
-		"so much is wrong that only the 500 clearest changes were looked at":                                                                       findings.LackIncidentLimit,
-		"3 smaller changes were not measured":   findings.LackNotExamined,
-		"there are more than these 20 findings": findings.LackMoreFindings,
-		"causes or examples are missing":        findings.LackDetails,
-		"words that 0.4.0 has only copied":      findings.LackOther,
-	} {
-		var s state
-		err := json.Unmarshal(fmt.Appendf(nil, `{"until":2000,"lacks":[{"text":%q,"from":1000,"until":2000}]}`, text), &s.Examined)
-		s.upgrade()
-		if want == findings.LackEnvironmentsOmitted {
-			text = omittedEnvironments.Text
-		}
-		got := s.Examined.lacksIn(findings.Period{Start: time.UnixMilli(0), End: time.UnixMilli(3000)})
-		if err != nil || !got.Has(want) || got.String() != text {
-			t.Errorf("got %+v, want the kind %s: %v", got, want, err)
-		}
+	const text = "3 smaller changes were not measured"
+	var s state
+	err := json.Unmarshal(fmt.Appendf(nil, `{"until":2000,"lacks":[{"text":%q,"from":1000,"until":2000}]}`, text), &s.Examined)
+	s.upgrade()
+	got := s.Examined.lacksIn(findings.Period{Start: time.UnixMilli(0), End: time.UnixMilli(3000)})
+	if err != nil || !got.Has(findings.LackOther) || got.String() != text {
+		t.Errorf("got %+v: %v", got, err)
 	}
 }
 

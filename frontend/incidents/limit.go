@@ -94,9 +94,14 @@ func (r *incident) wasDisplacedAs(f *findings.Finding) bool {
 // a gap of the history.
 func (s *state) removable(now time.Time) []*incident {
 	all := slices.DeleteFunc(slices.Clone(s.Incidents), func(r *incident) bool { return r.isOpen() || r.isSent(now) })
-	worst := s.worstSeverities()
+	worst := map[string]findings.Severity{} // of the spells of an incident
+	for _, r := range s.Incidents {
+		if id := cmp.Or(r.PartOf, r.ID); !r.Retracted && rankOf(r.Finding.Severity) > rankOf(worst[id]) {
+			worst[id] = r.Finding.Severity
+		}
+	}
 	worth := func(r *incident) int {
-		severity := cmp.Or(worst[cmp.Or(r.PartOf, r.ID)], r.Finding.Severity)
+		severity := cmp.Or(worst[cmp.Or(r.PartOf, r.ID)], findings.Minor)
 		if severity != findings.Minor && now.Sub(time.UnixMilli(r.Until)) < keptWhole {
 			return rankOf(findings.Critical) + 1 + rankOf(severity)
 		}

@@ -116,48 +116,6 @@ func (r *incident) hasOwnerFrom(p findings.Period) bool {
 	})
 }
 
-// addOwnerNames adds the values of owners that remaining spans have: those of the last hour, and for an open incident
-// those from which it has read them.
-func (k *Keeper) addOwnerNames(ctx context.Context, id tenant.ID, names nameSet, stripped []*incident) error {
-	add := func(services []string, key string, from, to rollups.Minute) error {
-		series, err := k.readAttributes(ctx, id, services, []string{key}, from, to)
-		for _, s := range series {
-			names.add(s.Service)
-			names.add(namesIn(key, s.AttributeValues()[0])...)
-		}
-		return err
-	}
-	servicesByKey := map[string][]string{}
-	var ofOpen []owner
-	for _, r := range stripped {
-		for _, o := range r.Owners {
-			for key := range o.Attributes {
-				servicesByKey[key] = union(servicesByKey[key], []string{o.Of})
-			}
-		}
-		if r.isOpen() {
-			ofOpen = append(ofOpen, r.Owners...)
-		}
-	}
-	end := rollups.Of(time.Now()) + 1
-	for key, services := range servicesByKey {
-		if err := add(services, key, end-60, end); err != nil {
-			return err
-		}
-	}
-	for _, o := range ofOpen {
-		for key, value := range o.Attributes {
-			if names[value] {
-				continue
-			}
-			if err := add([]string{o.Of}, key, o.From, o.To); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // eraseOwners removes the names that are not known from the owners of an incident, as eraseLabels does from its alerts.
 func (r *incident) eraseOwners(known func(name string) bool) {
 	for i := range r.Owners {

@@ -12,10 +12,8 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
-	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // findOwners gives owners to the open incidents, and to those that the round at a time has found. An error only leaves
@@ -80,11 +78,17 @@ func (w *worker) addSightings(ctx context.Context, latest map[string]sighting, s
 		return slices.DeleteFunc(slices.Clone(services), func(name string) bool { return latest[name].series != nil })
 	}
 	read := func(services []string, from, to rollups.Minute) error {
-		series, err := w.readAttributes(ctx, w.id, services, keys, from, to)
-		for _, s := range series {
+		a, err := w.o.Querier.Rollups(ctx, w.id, byAttributes(services, keys, from, to))
+		if err != nil {
+			return err
+		}
+		for _, s := range a.Series {
 			latest[s.Service] = sighting{from, to, append(latest[s.Service].series, s)}
 		}
-		return err
+		return nil
+	}
+	if len(unseen()) == 0 {
+		return nil
 	}
 	if err := read(unseen(), end-ownerMinutes, end); err != nil || len(unseen()) == 0 {
 		return err
@@ -106,22 +110,6 @@ func (w *worker) addSightings(ctx context.Context, latest map[string]sighting, s
 		}
 	}
 	return nil
-}
-
-// readAttributes counts the spans of some services by their namespace and some resource attributes.
-func (k *Keeper) readAttributes(ctx context.Context, id tenant.ID, services, keys []string, from, to rollups.Minute) ([]rollups.Series, error) {
-	if len(services) == 0 {
-		return nil, nil
-	}
-	request := &rollups.Request{From: from, To: to, Step: uint32(to - from), By: rollups.ByService | rollups.ByNamespace, Services: services, Narrow: true}
-	for _, key := range keys {
-		request.Attributes = append(request.Attributes, storage.Field{Of: storage.OfResource, Key: key})
-	}
-	a, err := k.o.Querier.Rollups(ctx, id, request)
-	if err != nil {
-		return nil, err
-	}
-	return a.Series, nil
 }
 
 // owner returns the owner that the spans of a service show. Where its pods disagree, the value with the most spans

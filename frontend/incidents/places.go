@@ -1,16 +1,11 @@
 package incidents
 
 import (
-	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify/receivers"
-	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/semconv"
-	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // The incident of a node or a zone belongs to all its services. Some of them may have had incidents of their own before
@@ -120,18 +115,4 @@ func (r *incident) restrictPlace(hidden func(service string) bool) bool {
 	r.keepSufferers(func(s findings.Sufferer) bool { return !hidden(s.Name) })
 	maps.DeleteFunc(r.Sidecars, func(_, service string) bool { return hidden(service) })
 	return true
-}
-
-// addPlaces adds the nodes, zones and namespaces that the services of a place's incident had as it began. A dead node has
-// no later spans.
-func (k *Keeper) addPlaces(ctx context.Context, id tenant.ID, names nameSet, r *incident) error {
-	since := time.UnixMilli(r.Finding.Since)
-	keys := []string{semconv.K8sNode, semconv.CloudZone, semconv.K8sNamespace}
-	series, err := k.readAttributes(ctx, id, r.Finding.Services(), keys, rollups.Of(since.Add(-traceReach)), rollups.Of(since.Add(traceReach)))
-	for _, s := range series {
-		for i, value := range s.AttributeValues() {
-			names.add(namesIn(keys[i], value)...)
-		}
-	}
-	return err
 }

@@ -60,7 +60,6 @@ func (k *Keeper) findings(ctx context.Context, source frontend.Counter, id tenan
 	var measured map[*incident]bool
 	if request := s.request(gaps, r.End); len(request.Gaps) > 0 {
 		request.Now, request.Causes = r.Now, r.Causes
-		request.CausesBy = r.CausesBy
 		if s.Examined.Until == 0 {
 			request.Service = r.Service
 			request.AnyOf = r.AnyOf
@@ -235,7 +234,6 @@ func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.
 			return known.(*observed), nil
 		}
 		r.Causes = true // without them its findings could not replace those of the history
-		r.CausesBy = time.Time{}
 	}
 	a, err := d.detect(ctx, r)
 	if err != nil {

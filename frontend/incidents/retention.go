@@ -23,12 +23,16 @@ func (k *Keeper) retentionOf(l limits.Findings) *retention.OfEvents {
 // applyRetention records the configured retention in a state, and returns for how long its incidents are kept by the
 // machine's clock.
 func (k *Keeper) applyRetention(ctx context.Context, s *state, l limits.Findings) (keep time.Duration) {
-	var oldest time.Time
+	s.Retention, keep = k.retentionOf(l).Apply(ctx, s.Retention, s.firstEnd())
+	return keep
+}
+
+// firstEnd returns the end of the incident that expires first, or zero if none is resolved.
+func (s *state) firstEnd() (first time.Time) {
 	for _, r := range s.Incidents {
-		if end := time.UnixMilli(r.Until); !r.isOpen() && r.PartOf == "" && (oldest.IsZero() || end.Before(oldest)) {
-			oldest = end
+		if end := time.UnixMilli(r.Until); !r.isOpen() && r.PartOf == "" && (first.IsZero() || end.Before(first)) {
+			first = end
 		}
 	}
-	s.Retention, keep = k.retentionOf(l).Apply(ctx, s.Retention, oldest)
-	return keep
+	return first
 }

@@ -66,23 +66,6 @@ func (s *state) afterSpells(r *incident, f *findings.Finding) *findings.Finding 
 	return f
 }
 
-// worstSeverities returns the highest severity of the spells of each incident that has several, by its ID.
-func (s *state) worstSeverities() map[string]findings.Severity {
-	worst := map[string]findings.Severity{}
-	for _, r := range s.Incidents {
-		if r.PartOf != "" {
-			worst[r.PartOf] = findings.Minor
-		}
-	}
-	for _, r := range s.Incidents {
-		id := cmp.Or(r.PartOf, r.ID)
-		if worst[id] != "" && !r.Retracted && rankOf(r.Finding.Severity) > rankOf(worst[id]) {
-			worst[id] = r.Finding.Severity
-		}
-	}
-	return worst
-}
-
 // joinSpells prepares the incidents that have returned for an answer. The state must not be stored afterwards.
 func (s *state) joinSpells() {
 	for _, r := range s.Incidents {

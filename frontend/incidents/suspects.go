@@ -84,11 +84,8 @@ func isOf(c conditions.Minor, calls servicemap.Calls) bool {
 	return c.Overlaps(conditions.Subject(calls)) && (calls.Peer == "" || calls.Peer == c.Peer)
 }
 
-// worstAndLast returns the first of some spells, and the latest if that is after it.
+// worstAndLast returns the first of one or more spells, and the latest if that is after it.
 func worstAndLast(spells []servicemap.Ended) []servicemap.Ended {
-	if len(spells) == 0 {
-		return nil
-	}
 	last := slices.MaxFunc(spells, func(a, b servicemap.Ended) int { return cmp.Compare(a.Since, b.Since) })
 	if last.Since < spells[0].Until {
 		return spells[:1]

@@ -49,8 +49,6 @@ type ages struct {
 	hours, minutes *census
 	// firstHour and firstMinute are the first steps in which these have any spans.
 	firstHour, firstMinute int
-	// lasting has for some hours the environments that had spans in them, and do not look temporary.
-	lasting map[int][]string
 }
 
 func (d *detector) lifetimes(p findings.Period) *lifetimes {
@@ -65,7 +63,6 @@ func (l *lifetimes) read(ctx context.Context, name string) error {
 	l.isRead = true
 	l.minutes = nil
 	l.hours, l.err = l.count(ctx, findings.Period{Start: l.period.Start.Add(-2 * youngHours * time.Hour), End: l.period.End}, 60)
-	l.lasting = map[int][]string{}
 	if l.err == nil {
 		l.firstHour = l.hours.firstStep()
 	}
@@ -95,34 +92,17 @@ func (l *lifetimes) isTemporary(ctx context.Context, name string) (bool, error) 
 	// An environment that has taken over most of the spans of an older one is as old as that.
 	began := l.hoursOf(name).first()
 	to := min(began+1+renameHours, l.hoursOf(name).last()) // its first and last hours may be incomplete
-	older, err := l.lastingIn(ctx, began-1)
-	isHeir := slices.ContainsFunc(older, func(other string) bool {
-		m := l.hours.move(deployment{environment: other}, deployment{environment: name}, began+1, to, renameHours)
-		return m.Holds() && m.Lost >= m.Usual/2
-	})
-	return err == nil && !isHeir, err
-}
-
-// lastingIn returns an entry of ages.lasting. It keeps many previews from being compared with each other.
-func (l *lifetimes) lastingIn(ctx context.Context, hour int) ([]string, error) {
-	names, isKnown := l.lasting[hour]
-	if isKnown || hour < 0 {
-		return names, nil
-	}
 	for of, calls := range l.hours.calls {
-		if calls[hour] == 0 {
+		if began == 0 || calls[began-1] == 0 {
 			continue
 		}
-		isTemporary, err := l.looksTemporary(ctx, of.environment)
-		if err != nil {
-			return nil, err
-		}
-		if !isTemporary {
-			names = append(names, of.environment)
+		if m := l.hours.move(of, deployment{environment: name}, began+1, to, renameHours); m.Holds() && m.Lost >= m.Usual/2 {
+			if is, err := l.looksTemporary(ctx, of.environment); !is {
+				return false, err
+			}
 		}
 	}
-	l.lasting[hour] = names
-	return names, nil
+	return true, nil
 }
 
 // firstStep returns the first step in which any environment has spans.

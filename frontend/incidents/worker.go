@@ -14,12 +14,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/frontend/notify"
 	"github.com/clewtrace/clew/internal/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -84,7 +87,7 @@ type worker struct {
 	downtime     downtime
 	alerts       []Alert
 	opened       int // its part of the gauge
-	// idle is the result of idleTime in the last round, and expiry that of nextExpiry for the last state.
+	// idle is the result of idleTime in the last round, and expiry when the first of its incidents expires, or zero.
 	idle   time.Duration
 	expiry time.Time
 	// reported is the record of the retention that the log knows of.
@@ -236,7 +239,9 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 		reached = append(reached, limitBytes)
 	}
 	w.reportLimits(reached)
-	w.expiry = s.nextExpiry(l.Retention)
+	if w.expiry = s.firstEnd(); !w.expiry.IsZero() {
+		w.expiry = w.expiry.Add(l.Retention + time.Second)
+	}
 	w.recomputing = wanted && slices.ContainsFunc(s.Incidents, func(r *incident) bool { return r.Recompute })
 	w.publish(s)
 	return findErr
@@ -370,21 +375,36 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 // findNamespaces sets w.namespaces for some services. While the services stay the same, it reads only the spans
 // that may have arrived since the last time. It has time of its own, because routes may need the label of an alert that
 // was found just before a timeout.
-func (w *worker) findNamespaces(ctx context.Context, services []string, now time.Time) (err error) {
+func (w *worker) findNamespaces(ctx context.Context, services []string, now time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.Timeout/2)
 	defer cancel()
 	known, from := w.namespaces, w.namespacesAt.Add(-lateSpans)
 	if slices.ContainsFunc(services, func(name string) bool { _, ok := known[name]; return !ok }) {
 		known, from = nil, now.Add(-namespaceRange)
 	}
-	if w.namespaces, err = w.namespacesOf(ctx, w.id, services, from.Add(-w.o.QueryOffset), now); err != nil {
-		w.namespaces = nil
-		return err
+	w.namespaces = nil
+	found := map[string][]string{}
+	if len(services) > 0 {
+		a, err := w.o.Querier.Rollups(ctx, w.id, byAttributes(services, []string{semconv.K8sNamespace}, rollups.Of(from.Add(-w.o.QueryOffset)), rollups.Of(now)+1))
+		if err != nil {
+			return err
+		}
+		if !a.Completeness.Complete() { // a service may have more
+			return errors.New("some spans could not be read")
+		}
+		for _, s := range a.Series {
+			value := s.AttributeValues()[0]
+			names := traffic.K8sNamespaces(value)
+			if names[0] != value {
+				names = append(names, disputed)
+			}
+			found[s.Service] = append(found[s.Service], names...)
+		}
 	}
 	for _, name := range services {
-		w.namespaces[name] = slices.Compact(slices.Sorted(slices.Values(append(w.namespaces[name], known[name]...))))
+		found[name] = slices.Compact(slices.Sorted(slices.Values(append(found[name], known[name]...))))
 	}
-	w.namespacesAt = now
+	w.namespaces, w.namespacesAt = found, now
 	return nil
 }
 
