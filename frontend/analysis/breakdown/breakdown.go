@@ -13,6 +13,7 @@
 //	critical.go  computes the critical path and the own times of a request
 //	tree.go      adds each span to the node of its call path
 //	patterns.go  finds loops, retries, sequential calls and gaps
+//	transactions.go  finds the statements that cannot run at once
 //	observed.go  describes single requests, if the caller asks for them
 //	margin.go    estimates the error of the shares
 //	report.go    keeps the most important nodes, and turns sums into means

@@ -236,31 +236,48 @@ func (s *span) latestBegin() int64 { return s.begin + int64(derived.StartToleran
 const maxNamedCalls = 8
 
 // findSequences records the remote calls of a span if they ran one after the other, and running them all at
-// once would save a noticeable time.
+// once would save a noticeable time. The statements of a transaction cannot.
 func (f *patternFinder) findSequences(parent *span) {
-	var nodes [maxNamedCalls]int32
-	n, sum, longest := 0, int64(0), int64(0)
-	var latest *span // the call that ends last so far
 	calls := slices.DeleteFunc(f.siblings, func(c sibling) bool {
 		return !c.remote || float64(c.end-c.begin) < minSequential*float64(parent.end-parent.begin)
 	})
+	var latest *span   // the call that ends last so far
+	alone := calls[:0] // never ahead of the loop
 	for i, c := range calls {
-		alone := (latest == nil || latest.endsBefore(c.begin)) && (i+1 == len(calls) || c.endsBefore(calls[i+1].begin))
-		if alone && !c.repeated && c.begin >= parent.begin && c.endsBefore(parent.end) {
-			if n < len(nodes) {
-				nodes[n] = c.node
-			}
-			n, sum, longest = n+1, sum+c.end-c.begin, max(longest, c.end-c.begin)
+		isAlone := (latest == nil || latest.endsBefore(c.begin)) && (i+1 == len(calls) || c.endsBefore(calls[i+1].begin))
+		if isAlone && !c.repeated && c.begin >= parent.begin && c.endsBefore(parent.end) {
+			alone = append(alone, c)
 		}
 		if latest == nil || c.end > latest.end {
 			latest = c.span
 		}
 	}
-	if saved := sum - longest; saved > 0 && float64(saved) >= noticeable*f.duration {
-		if p := f.record(patternKey{Sequential, parent.node, 0}, parent, n, saved); p != nil {
-			p.calls = append(p.calls[:0], nodes[:min(n, len(nodes))]...)
+	if f.noticeableSaving(alone) == 0 { // which is cheaper to tell
+		return
+	}
+	alone = slices.DeleteFunc(alone, func(c sibling) bool { return f.spans.inTransaction(c.span) })
+	saved := f.noticeableSaving(alone)
+	if saved == 0 {
+		return
+	}
+	if p := f.record(patternKey{Sequential, parent.node, 0}, parent, len(alone), saved); p != nil {
+		p.calls = p.calls[:0]
+		for _, c := range alone[:min(len(alone), maxNamedCalls)] {
+			p.calls = append(p.calls, c.node)
 		}
 	}
+}
+
+// noticeableSaving returns the time that running some calls at once would save, or 0 if that is too little.
+func (f *patternFinder) noticeableSaving(calls []sibling) int64 {
+	var sum, longest int64
+	for _, c := range calls {
+		sum, longest = sum+c.end-c.begin, max(longest, c.end-c.begin)
+	}
+	if float64(sum-longest) < noticeable*f.duration {
+		return 0
+	}
+	return sum - longest
 }
 
 // findGaps records the noticeable intervals of a span that none of its children covers.

@@ -93,6 +93,8 @@ type span struct {
 	// store is the system to which the span's statements go. doesMore is set if it also calls anything else.
 	store    string
 	doesMore bool
+	// transaction is the same for the parts of one transaction, and otherwise 0. Read it with inTransaction.
+	transaction int32
 }
 
 // spanTree holds the spans of one trace. Its memory is reused for the next trace.
@@ -102,6 +104,8 @@ type spanTree struct {
 	roots  []int32
 	frames []frame // the stack of criticalPath
 	byEnd  []int32 // the children of those frames
+
+	knowsTransactions bool
 }
 
 // load replaces the spans.
@@ -116,6 +120,7 @@ func (t *spanTree) load(read []spanFields, overrules traffic.Overrules) {
 	t.links.SortSiblings(t.compareStarts)
 	t.roots = t.links.Children(spans.None)
 	t.nameInstances()
+	t.knowsTransactions = false
 }
 
 // compareStarts orders siblings as the trace page does.
