@@ -206,7 +206,7 @@ test('the address alone gives the numbers and the exception, also as Markdown', 
   await page.getByText('Copied the incident').waitFor();
   const markdown = await page.evaluate(() => navigator.clipboard.readText());
   const block = `\n\`\`\`\`\n${message}\n\`\`\`\`\n`;
-  for (const part of [block, `[Incident](${page.url()})`, 'UTC: The problem ended', `/trace/${outage.example.traceId}`]) assert.ok(markdown.includes(part), `${part} is not in ${markdown}`);
+  for (const part of [block, ` incident](${page.url()})`, 'UTC: The problem ended', `/trace/${outage.example.traceId}`]) assert.ok(markdown.includes(part), `${part} is not in ${markdown}`);
   const outsideCode = markdown.replace(block, '').replace(/(?<!`)(`+)(?!`).*?(?<!`)\1(?!`)/g, '');
   assert.doesNotMatch(outsideCode, /@team|example\.com|<b>/);
   if (process.env.PICTURES) writeFileSync(`${process.env.PICTURES}/incident.md`, markdown);

@@ -1,5 +1,5 @@
 // Puts text from spans into Markdown. Backslashes would not keep every renderer from making links and mentions, but
-// none looks into code.
+// none looks into code. So whatever could be more than text becomes code.
 
 /** Control characters, and those that change the direction of text. */
 const invisible = /[^\P{Cc}\n\t]|[\u202a-\u202e\u2066-\u2069]/gu;
@@ -23,4 +23,37 @@ export function codeBlock(text: string): string {
   const lines = text.replace(invisible, '');
   const fence = fenceFor(lines, 3);
   return `${fence}\n${lines}\n${fence}`;
+}
+
+/** A word that no renderer gives a meaning: letters and digits, a number, a time, or a sign of Clew's sentences. */
+const plainWord = /^(?:[\p{L}\p{N}][\p{L}\p{M}\p{N}]*(?:[-'’][\p{L}\p{M}\p{N}]+)*|[≈+−]?\d[\d,]*(?:\.\d+){0,2}×?|\d\d:\d\d|[%=→–…])$/u;
+
+/** Trackers link these to a commit or a ticket. */
+const reference = /^[\da-f]{7,}$|\b[A-Z][A-Z\d]+-\d|\b[Gg][Hh]-\d/;
+
+/** Splits the punctuation of a sentence from a word. A bracket that the word opens is its own. */
+function partsOf(word: string): [before: string, core: string, after: string] {
+  const start = word.search(/[^(“"]/);
+  if (start < 0) return ['', word, ''];
+  const closing = word.includes('(', start) ? '.,;:!?”"' : '.,;:!?”")';
+  let end = word.length;
+  while (end > start + 1 && closing.includes(word[end - 1])) end--;
+  return [word.slice(0, start), word.slice(start, end), word.slice(end)];
+}
+
+/** Returns a sentence that may have text from spans, within one line. Only the words that could be more than text
+ * become code, such as paths, hosts and whatever has markup. */
+export function prose(text: string): string {
+  // The narrow spaces within numbers stay.
+  const words = text.replace(/[^\S\u00a0\u2009]/g, ' ').replace(invisible, '').split(' ').filter((word) => word.trim());
+  const parts: { before: string; core: string; after: string; isCode: boolean }[] = [];
+  for (const word of words) {
+    const [before, core, after] = partsOf(word);
+    const beginsList = parts.length === 0 && /^\d+[.)]$/.test(word);
+    const isCode = beginsList || core.split(/[\u00a0\u2009]/).some((piece) => !plainWord.test(piece) || reference.test(piece));
+    const last = parts.at(-1);
+    if (isCode && last?.isCode && !last.after && !before) Object.assign(last, { core: `${last.core} ${core}`, after });
+    else parts.push({ before, core, after, isCode });
+  }
+  return parts.map(({ before, core, after, isCode }) => before + (isCode ? inlineCode(core) : core) + after).join(' ');
 }

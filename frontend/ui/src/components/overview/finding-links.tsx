@@ -12,6 +12,8 @@ import { subjectHref } from '../doors';
 export interface Link {
   text: string;
   to: string;
+  /** Set if the address may have kilobytes of TraceQL. It names the link in a short address of the incident, so it must stay. */
+  key?: string;
 }
 
 /** tenant is needed only while several are open. */
@@ -30,13 +32,13 @@ export function rangeAround(f: Finding, now: number): TimeRange {
 export function callLinks(f: Finding, around: TimeRange): Link[] {
   if (!f.query) return [];
   const { word } = wordsOf(f);
-  const linkTo = (text: string, path: string, query: Record<string, string>): Link => ({ text, to: rangeHref(path, { ...query, ...environmentOf(f) }, around) });
-  if (!word) return [linkTo('Explore the calls', '/explore', { q: f.query })];
+  const linkTo = (text: string, key: string, query: Record<string, string>): Link => ({ text, key, to: rangeHref('/explore', { ...query, ...environmentOf(f) }, around) });
+  if (!word) return [linkTo('Explore the calls', 'calls', { q: f.query })];
   // The selection repeats the query's conditions, which Explore already has in its query field.
   const repeated = f.query.replace(/( && span:environment = "[^"]*")? }$/, ' && ');
   const diff = f.selection.startsWith(repeated) ? `{ ${f.selection.slice(repeated.length)}` : f.selection;
-  const links = [linkTo('Compare attributes', '/explore', { q: f.query, diff })];
-  if (f.kind === 'errors') links.push({ text: 'View errors', to: subjectHref(subjectOf(f), 'errors', environmentOf(f), around) });
+  const links = [linkTo('Compare attributes', 'attributes', { q: f.query, diff })];
+  if (f.kind === 'errors') links.push({ text: 'View errors', key: 'errors', to: subjectHref(subjectOf(f), 'errors', environmentOf(f), around) });
   return links;
 }
 

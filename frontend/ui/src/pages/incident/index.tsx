@@ -1,10 +1,11 @@
+import { useEffect } from 'preact/hooks';
 import { getRules } from '../../api/alerts';
 import { getIncidents } from '../../api/incidents';
 import { warningsOf } from '../../api/lacks';
 import { useCached } from '../../api/use-cached';
 import { getDeployments } from '../../api/versions';
 import { useRange } from '../../state/range';
-import { href, useLocation, type PageProps } from '../../state/router';
+import { href, navigate, useLocation, type PageProps } from '../../state/router';
 import { Answered } from '../../components/answered';
 import { LacksBanner } from '../../components/lacks-banner';
 import { CopyButton } from '../../components/copy-button';
@@ -29,7 +30,7 @@ import { MuteButton } from '../alerts/mute';
 import { Customers } from './customers';
 import { Difference, useDifference } from './difference';
 import { caveatsOf, factsOf, quotesOf, scopeOf, type Fact } from './facts';
-import { markdownOf } from './markdown';
+import { markdownOf, openParam } from './markdown';
 import { ReviewButtons } from './review';
 import { deploymentsOf, momentsOf, surroundings } from './timeline';
 
@@ -82,8 +83,13 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
   const facts = factsOf(i);
   const end = endOf(i);
   const around = rangeAround(f, now);
-  const breakdown = difference.hrefOf && !difference.ofFailures ? [{ text: 'Breakdown', to: difference.hrefOf() }] : [];
+  const breakdown = difference.hrefOf && !difference.ofFailures ? [{ text: 'Breakdown', key: 'breakdown', to: difference.hrefOf() }] : [];
   const links = [...traceLinks(f), ...callLinks(f, around), ...breakdown];
+  const wanted = useLocation().query.get(openParam);
+  const onward = links.find((l) => l.key === wanted)?.to;
+  useEffect(() => {
+    if (onward) navigate(onward, { replace: true });
+  }, [onward]);
   // Mutes belong to one tenant.
   const isMutable = !end && !i.tenant;
   const door = ({ value, subject, page, callers, counted: spans }: Fact) => {
