@@ -52,6 +52,8 @@ var intendedDifferences = []intendedDifference{
 	{request: `^GET /api/clew/findings |^MCP get-findings`, what: `changed .*\.findings\[\w+\]\.(title|summary|lines\.\w+)|(added|removed) .*\.details\[About 80 requests failed.*\]`,
 		reason: "a title has one clause, and the lines have new words"},
 	{request: `^GET /api/clew/findings |^MCP get-findings`, what: `reordered .*\.findings`, reason: "the critical incident comes first"},
+	{request: `^MCP get-findings`, what: `removed .*\.findings\[\w+\]\.(series|details)`, reason: "a model needs no chart, and the summary has the details"},
+	{request: `^POST /api/mcp`, what: `added .*\.tools\[get-(past-)?findings\]\.inputSchema\.properties\.full`, reason: "it brings those back"},
 	{request: `^GET /api/clew/(services|graph) `, what: `added \.body\.unconfirmed`, reason: "without an incident history, only examine=true tells which trouble has ended"},
 	{request: `^GET /api/clew/find |^MCP find-traces-by-value`, what: `added .*\.urlQuery`, reason: "the answer says how to find the value inside URLs too"},
 	{request: `^MCP find-traces-by-value`, what: `added \.body\.result\.content\[0\]\.text\.traces\[\d+\]\.outcome`, reason: "a trace is known by its request, and how that has ended"},
@@ -59,7 +61,7 @@ var intendedDifferences = []intendedDifference{
 }
 
 // unreleasedRoutes are the read routes that the previous release does not have.
-var unreleasedRoutes = []string{"gRPC jaeger.api_v3.QueryService/GetTraces"}
+var unreleasedRoutes = []string{"GET /api/clew/earlier", "gRPC jaeger.api_v3.QueryService/GetTraces"}
 
 // intendedDifference allows some differences between the recorded answers and those of this program.
 // Keep the patterns narrow: whatever they match is no longer checked.

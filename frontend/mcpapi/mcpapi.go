@@ -111,6 +111,14 @@ func (t *tool) call(r *http.Request, tempo http.Handler, call *mcp.CallToolReque
 	if text := given["trace_id"]; text != "" {
 		given["trace_id"] = resolveTrace(text, get)
 	}
+	if err := resolveQueries(given, get); err != nil {
+		return "", err
+	}
+	isFull, err := frontend.BoolParam(url.Values{fullArgument.name: {given[fullArgument.name]}}, fullArgument.name)
+	if err != nil {
+		return "", err
+	}
+	delete(given, fullArgument.name)
 	path, v := t.request(given)
 	if t.isTrace {
 		v.Set("max_spans", strconv.Itoa(most/shortestSpan))
@@ -123,6 +131,9 @@ func (t *tool) call(r *http.Request, tempo http.Handler, call *mcp.CallToolReque
 		}
 		if err == nil && t.isSearch {
 			got = withRequests(got, given["environment"], get)
+		}
+		if t.hasIncidents && !isFull {
+			got.body = leanIncidents(got.body)
 		}
 		if warning != "" {
 			got.body = withMember(got.body, "warning", warning)

@@ -12,6 +12,9 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
+// queryArguments are those that have TraceQL.
+var queryArguments = []string{"query", "q", "filter-query", "selection", "baseline"}
+
 // checkNames returns an error if a call names a service that does not exist, because an empty answer would read as
 // "nothing is wrong". The warning has the doubts that are no errors.
 func (t *tool) checkNames(given map[string]string, get getter) (warning string, err error) {
@@ -24,7 +27,7 @@ func (t *tool) checkNames(given map[string]string, get getter) (warning string, 
 	}}
 	services := []string{given["service"]}
 	if given["trace_id"] == "" { // an archived trace may have services that are gone
-		for _, argument := range []string{"query", "q", "filter-query", "selection", "baseline"} {
+		for _, argument := range queryArguments {
 			services = append(services, serviceOfQuery(given[argument]))
 		}
 	}

@@ -9,10 +9,12 @@ import (
 // whose parameters have the same names as the arguments.
 var onCall = []tool{{
 	name:        "get-findings",
-	description: "Says what is wrong: services that fail, are slower, are silent, lag behind a queue or get unusual traffic; since when, with an example trace. title says what users lose now, lines.cause what is to blame, and lines also has the impact and the evidence. The most urgent incident that is not muted comes first. Only major and critical ones page; whyMinor says why another did not. With unexplained, no cause was found, and service is where the requests enter. Nothing is wrong if the list is empty. To be asked first.",
-	arguments:   []argument{{name: "service", description: "Only incidents of this service."}, startArgument, endArgument, environmentArgument},
+	description: "Says what is wrong: services that fail, are slower, are silent, lag behind a queue or get unusual traffic; since when, with an example trace. title says what users lose now, lines.cause what is to blame, and lines also has the impact and the evidence. The most urgent incident that is not muted comes first. Only major and critical ones page; whyMinor says why another did not. With unexplained, no cause was found, and service is where the requests enter. To get its traces, give its selection to traceql-search, with its time. query selects all its calls. Nothing is wrong if the list is empty. To be asked first.",
+	arguments:   []argument{{name: "service", description: "Only incidents of this service."}, startArgument, endArgument, environmentArgument, fullArgument},
 	request:     own("findings", nil),
 	shorten:     shortening{advice: "give service or a shorter time", details: []string{"series", "details"}},
+
+	hasIncidents: true,
 }, {
 	name:        "get-environments",
 	description: "Lists the environments, such as production and staging, with their numbers of spans. If there are several, give one as the argument environment of the other tools. <none> stands for the spans that name none.",
@@ -26,9 +28,12 @@ var onCall = []tool{{
 		{name: "id", description: "Only this incident."}, {name: "service", description: "Only those of this service."},
 		{name: "start", description: "The start of the time range, in RFC 3339; all that are kept without it."}, endArgument,
 		{name: "examine", description: "true also detects incidents in the time from start on that Clew has not recorded. It takes seconds."},
+		fullArgument,
 	},
 	request: own("incidents", url.Values{"limit": {"20"}}),
 	shorten: shortening{advice: "give id, service or an earlier end", details: []string{"series", "details"}, rank: ranks{"incidents": openFirst}},
+
+	hasIncidents: true,
 }, {
 	name:        "get-differences",
 	description: "Says what some spans share: the attributes in which a selection differs most from the other spans of a query. selected and rest are the shares of each that have a value; condition is TraceQL for it. With stored, the numbers are estimates from that many sampled spans.",

@@ -24,6 +24,8 @@ type tool struct {
 	isTrace bool
 	// isSearch is set if the answer is a list of traces from Tempo's API.
 	isSearch bool
+	// hasIncidents is set if the answer has incidents. The tool must have fullArgument.
+	hasIncidents bool
 	// shorten applies to an answer that is too long.
 	shorten shortening
 }
