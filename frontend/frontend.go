@@ -66,6 +66,8 @@ type Options struct {
 	// MaxMetricsRange is querier.max_metrics_range. It applies to tenants without a limit of their own. 0
 	// means no limit.
 	MaxMetricsRange time.Duration
+	// Retention returns for how long the calls of a tenant can be counted. 0, or a nil function, means forever.
+	Retention func(tenant.ID) time.Duration
 	// Ready reports whether the process is ready, and if not, why. If nil, it is always ready.
 	Ready func() (text string, ok bool)
 	// Version, Revision and Time describe the build to clients. Unknown values are empty.
@@ -105,6 +107,21 @@ func New(cfg Config, o Options) *Frontend {
 
 // Version returns Clew's version.
 func (f *Frontend) Version() string { return f.opts.Version }
+
+// KeptSince returns the time before which calls of some tenants may have expired. It only explains what is missing: rules
+// and a retention that has just been lowered keep older calls.
+func (f *Frontend) KeptSince(tenants tenant.ID, now time.Time) time.Time {
+	since := time.Unix(0, 0)
+	if f.opts.Retention == nil {
+		return since
+	}
+	for _, id := range tenants.Each() {
+		if kept := f.opts.Retention(id); kept > 0 && now.Add(-kept).After(since) {
+			since = now.Add(-kept)
+		}
+	}
+	return since
+}
 
 // Ready reports whether the process is ready, with a human-readable text.
 func (f *Frontend) Ready() (text string, ok bool) {

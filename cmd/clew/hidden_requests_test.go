@@ -162,6 +162,7 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 		own(route, "", "service=service-1", "environment=value-1", "environment=%3Cnone%3E")
 	}
 	own("versions", "service=service-1", "service=service-2")
+	own("earlier", "service=service-1&ago=1m", "service=service-2&ago=1m", "dependency=value-1&dependencyKind=external&ago=1m")
 	own("namespaces", "recent=true", "namespaces=other")
 	own("instrumentation", "service=service-1", "service=service-2")
 	own("check", "service=service-1&version=1", "service=service-1&by=http.route&version=value-1&warmup=0&timeout=1m", "service=service-2&by=k8s.namespace.name&version=bank&warmup=0&timeout=1m")

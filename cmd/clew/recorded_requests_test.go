@@ -172,6 +172,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/services", "$LATE", "$LATE&service=payment")
 	jaeger("/api/clew/breakdown", "$HOUR&service=payment&slowest=5")
 	jaeger("/api/clew/deployments", "$HOUR")
+	jaeger("/api/clew/earlier", "$LATE&service=payment&ago=30m")
 	jaeger("/api/clew/frequent-values", "$HOUR&service=payment")
 	jaeger("/api/clew/versions", "$HOUR&service=payment")
 	jaeger("/api/clew/check", "$HOUR&service=payment&version=none", "$HOUR&service=payment&version=1.1.0")

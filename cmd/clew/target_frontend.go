@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/cmd/internal/buildinfo"
 	"github.com/clewtrace/clew/frontend"
@@ -16,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/frontend/zipkinapi"
 	"github.com/clewtrace/clew/internal/cluster/logouts"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // fullQuerier returns the local querier or, in a cluster, a dispatcher to all queriers.
@@ -35,6 +37,12 @@ func (p *process) buildFrontend(context.Context) error {
 	build := buildinfo.Read(version)
 	o := frontend.Options{Logger: p.component("frontend"), Metrics: frontend.NewMetrics(p.reg), Queries: p.queries, Multitenancy: p.c.Multitenancy, Limits: p.limits, Memory: p.queryMemory(), MaxMetricsRange: p.c.Querier.MaxMetricsRange,
 		Ready: (&ops{process: p}).readiness, Version: build.Version, Revision: build.Revision, Time: build.Time}
+	o.Retention = func(id tenant.ID) time.Duration {
+		if spans := p.c.Compactor.RetentionOf(id); spans > 0 {
+			return max(spans, p.c.Compactor.RollupRetentionOf(id))
+		}
+		return 0
+	}
 	if p.querier != nil {
 		o.Prefetch = p.blocks.Prefetch
 	}

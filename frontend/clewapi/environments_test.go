@@ -38,6 +38,8 @@ var environmentRequests = []string{
 	"/api/clew/deployments",
 	"/api/clew/deployments?service=pay",
 	"/api/clew/differences?q={ kind = server };selection={ status = error }",
+	"/api/clew/earlier?service=pay;ago=5m",
+	"/api/clew/earlier?dependency=bank;dependencyKind=external;ago=5m",
 	"/api/clew/environments",
 	"/api/clew/errors?echoes=true",
 	"/api/clew/find?text=user-3",

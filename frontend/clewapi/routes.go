@@ -111,6 +111,13 @@ var routes = map[string]struct {
 			apispec.Time("selectionEnd", "Selects spans before this time."),
 			apispec.Limit("limit", "The number of attributes.", defaultDifferences, mostDifferences)),
 	}},
+	"GET /api/clew/earlier": {(*api).earlier, apispec.Operation{
+		ID: "compareWithEarlier", Summary: "The calls of a service, an operation or a dependency in the same hours of an earlier day",
+		Manual: "docs/analyses.md#comparison-with-an-earlier-day", Returns: "earlierAnswer",
+		Details: "It needs either `service` or `dependency`. Without `role`, the calls of a service are its requests.",
+		Params: inRange(append(slices.DeleteFunc(slices.Clone(docSubject), func(p apispec.Param) bool { return p.Name == "incoming" }),
+			apispec.Required(apispec.Duration("ago", "How much earlier, in whole minutes, such as `1d` or `7d`. A day has 24 hours.")))...),
+	}},
 	"GET /api/clew/environments": {(*api).environments, apispec.Operation{
 		ID: "listEnvironments", Summary: "The environments that have spans", Manual: "docs/environments.md", Returns: "environmentsAnswer",
 		Params: inRange(

@@ -159,11 +159,15 @@ func chooseDependency(m *servicemap.Map, name, kind string) (all []servicemap.No
 	return all, at
 }
 
+// callsTo returns the request for the charts of a dependency, without its time.
+func callsTo(node rollups.Node) *rollups.Request {
+	return traffic.Request(rollups.Request{Subject: rollups.Edges, By: rollups.ByServer, Services: []string{node.Name}, Percentiles: true})
+}
+
 func (a *api) readCharts(ctx context.Context, t tenant.ID, in *servicemap.Rollups, node rollups.Node, out *statementsAnswer) error {
 	w := in.Now.Divided(operationPoints)
-	req := traffic.Request(rollups.Request{Subject: rollups.Edges, By: rollups.ByServer, Services: []string{node.Name}, Percentiles: true})
 	var series []rollups.Series
-	err := readPoints(ctx, out.reader, t, w.WithBefore().Requests(req), 1, &out.answer, func(got []rollups.Series) { series = append(series, got...) })
+	err := readPoints(ctx, out.reader, t, w.WithBefore().Requests(callsTo(node)), 1, &out.answer, func(got []rollups.Series) { series = append(series, got...) })
 	if err != nil {
 		return err
 	}

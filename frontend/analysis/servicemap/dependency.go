@@ -69,7 +69,7 @@ func LinesOf(series []rollups.Series, node rollups.Node, w Window, first rollups
 	}
 	var points []linePoint
 	for at, t := range steps {
-		points = append(points, linePoint{at, t.Calls, t.Errors, t.durations.Quantile(.5), t.durations.Quantile(.95)})
+		points = append(points, t.linePoint(at))
 	}
 	o := Overview{first: first}
 	return o.lines(w, points), o.lines(w.Before(), points)

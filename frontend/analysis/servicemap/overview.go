@@ -124,6 +124,10 @@ type linePoint struct {
 	calls, errors, p50, p95 float64
 }
 
+func (t *total) linePoint(at rollups.Minute) linePoint {
+	return linePoint{at, t.Calls, t.Errors, t.durations.Quantile(.5), t.durations.Quantile(.95)}
+}
+
 // NewOverview returns an empty overview for the series of a reader. withOperations must be set to get Operations.
 func NewOverview(w Window, reader *traffic.Reader, withOperations bool) *Overview {
 	o := &Overview{window: w, reader: reader, first: w.To, services: map[rollups.Key]*serviceTrack{}}

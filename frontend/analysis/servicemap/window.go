@@ -80,6 +80,14 @@ func (w Window) Before() Window {
 	return Window{From: w.From - rollups.Minute(length), To: w.From, Step: w.Step, Now: w.Now, lead: (w.Step - length%w.Step) % w.Step}
 }
 
+// Earlier returns the same points some whole minutes earlier, but not before 1970. It leaves out the minutes that have
+// not begun in w.
+func (w Window) Earlier(ago time.Duration) Window {
+	back := min(rollups.Minute(ago/time.Minute), w.From)
+	w.From, w.To = w.From-back, max(min(w.To, rollups.Of(w.Now)+1), w.From)-back
+	return w
+}
+
 // WithBefore returns the window that has the points of w.Before() and of w.
 func (w Window) WithBefore() Window {
 	both := w.Before()

@@ -1,17 +1,20 @@
 // Links from names and counts to what they stand for.
 import type { ComponentChildren } from 'preact';
 import { rangeHref } from '../state/range';
+import { currentLocation } from '../state/router';
 import { countedParams, type CountedSpans } from '../model/counted';
 import { formatPercent } from '../model/figures';
 import { groupDigits, plural } from '../model/format';
 import { otherOutcomes, outcomeWords, type OtherOutcome } from '../model/outcomes';
 import { isFolded, subjectAddress, type Subject, type Tab } from '../model/subject';
 import type { TimeRange } from '../model/time-range';
+import { readVersus, versusParam } from '../model/versus';
 
-/** Returns the URL of a subject's tab. It keeps the environment unless params has one, and the time range unless one is given. */
+/** Returns the URL of a subject's tab. It keeps the comparison, the environment unless params has one, and the time range unless one is given. */
 export function subjectHref(subject: Subject | undefined, tab?: Tab, params?: Record<string, string>, range?: TimeRange): string {
   const { path, query } = subjectAddress(subject, tab);
-  return rangeHref(path, { ...query, ...params }, range);
+  const versus = subject && readVersus(currentLocation().query);
+  return rangeHref(path, { ...query, ...(versus && { [versusParam]: versus }), ...params }, range);
 }
 
 interface CountProps {

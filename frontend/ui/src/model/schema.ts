@@ -244,6 +244,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/earlier": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The calls of a service, an operation or a dependency in the same hours of an earlier day
+         * @description It needs either `service` or `dependency`. Without `role`, the calls of a service are its requests.
+         */
+        get: operations["compareWithEarlier"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/environments": {
         parameters: {
             query?: never;
@@ -1754,6 +1774,39 @@ export interface components {
         };
         /** @description Such as `1.5s`, `100ms`, `1h` or `2d`. */
         Duration: string;
+        /** @description `EarlierResponse` describes the earlier period. It has the step of the charts of the time range, and leaves out the time that is still to come in that range. */
+        EarlierResponse: {
+            /** @description `changes` then has the largest significant change in errors or durations, and that of the rate. */
+            changes?: components["schemas"]["ServicemapChange"][];
+            coverage: components["schemas"]["ServicemapCoverage"];
+            /**
+             * Format: int64
+             * @description `start` and `end` bound the time that was counted. Each point covers `step` milliseconds, but the last may be shorter.
+             */
+            end: number;
+            /** @description `expired` is set if calls are missing from a time that is beyond the retention. */
+            expired?: boolean;
+            /** @description `figures` is set if the coverage is whole. */
+            figures?: components["schemas"]["ServicemapFigures"];
+            /** @description `incomplete` says what is missing from the response, or that it is an estimate, in clauses that are separated by semicolons. */
+            incomplete?: string;
+            /** @description `lacks` has the same as `incomplete`, with a kind for each entry. */
+            lacks?: components["schemas"]["FindingsLack"][];
+            /** @description `lines` has the points of the earlier period, if it has calls. They have no values where calls are missing. */
+            lines?: components["schemas"]["ServicemapLines"];
+            /** @description `shortened` is set if the requested range exceeds a limit or costs too much, so only its most recent part is covered. */
+            shortened?: boolean;
+            /**
+             * Format: int64
+             * @description `start` and `end` bound the time that was counted. Each point covers `step` milliseconds, but the last may be shorter.
+             */
+            start: number;
+            /**
+             * Format: int64
+             * @description `start` and `end` bound the time that was counted. Each point covers `step` milliseconds, but the last may be shorter.
+             */
+            step: number;
+        };
         EndedSpan: {
             /** @description `cause` is the type and the message of the root cause that the span's last exception wraps. */
             cause?: string;
@@ -3682,6 +3735,11 @@ export interface components {
             of: "errors" | "p95" | "mean" | "rate";
             worse: boolean;
         };
+        /**
+         * @description `ServicemapCoverage` says how far an earlier period can be compared.
+         * @enum {string}
+         */
+        ServicemapCoverage: "none" | "overlap" | "part" | "unread" | "whole";
         /** @description `ServicemapDifference` is a change in one operation, from the figure of the baseline version. */
         ServicemapDifference: {
             /** Format: double */
@@ -4784,6 +4842,7 @@ export type DifferencesResponse = components['schemas']['DifferencesResponse'];
 export type DifferencesStoredSides = components['schemas']['DifferencesStoredSides'];
 export type DifferencesValue = components['schemas']['DifferencesValue'];
 export type Duration = components['schemas']['Duration'];
+export type EarlierResponse = components['schemas']['EarlierResponse'];
 export type EndedSpan = components['schemas']['EndedSpan'];
 export type EnvironmentsResponse = components['schemas']['EnvironmentsResponse'];
 export type Error = components['schemas']['Error'];
@@ -4898,6 +4957,7 @@ export type RulerWindow = components['schemas']['RulerWindow'];
 export type SavedqueriesQuery = components['schemas']['SavedqueriesQuery'];
 export type ServicemapApart = components['schemas']['ServicemapApart'];
 export type ServicemapChange = components['schemas']['ServicemapChange'];
+export type ServicemapCoverage = components['schemas']['ServicemapCoverage'];
 export type ServicemapDifference = components['schemas']['ServicemapDifference'];
 export type ServicemapEdge = components['schemas']['ServicemapEdge'];
 export type ServicemapEnded = components['schemas']['ServicemapEnded'];
@@ -5782,6 +5842,58 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["DifferencesResponse"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    compareWithEarlier: {
+        parameters: {
+            query: {
+                /** @description Selects one service, with its sidecars. The name of a sidecar selects its service. */
+                service?: string;
+                /** @description Selects one of several services of the same name, by its `service.namespace`. An empty value selects the one without a namespace. Without the parameter, all count together. */
+                serviceNamespace?: string;
+                /** @description Selects the spans of `service` that have this role. */
+                role?: "request" | "probe" | "wait" | "repeat" | "none";
+                /** @description Selects one operation. */
+                operation?: string;
+                /** @description Selects one kind of span. */
+                kind?: "server" | "client" | "producer" | "consumer" | "internal" | "unspecified";
+                /** @description Selects the spans that call this node of the service graph. It needs `dependencyKind`. */
+                dependency?: string;
+                /** @description The kind of that node. */
+                dependencyKind?: "database" | "cache" | "queue" | "external";
+                /** @description How much earlier, in whole minutes, such as `1d` or `7d`. A day has 24 hours. */
+                ago: components["schemas"]["Duration"];
+                /** @description The start of the time range, by default an hour before `end`. */
+                start?: components["schemas"]["Time"];
+                /** @description The end of the time range, by default now. */
+                end?: components["schemas"]["Time"];
+                /** @description Selects one environment. `<none>` selects the spans that have none. */
+                environment?: string;
+            };
+            header?: {
+                /** @description The tenant, if multitenancy is on. Behind the gateway, the path names it. */
+                "X-Scope-OrgID"?: components["parameters"]["Tenant"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    "Clew-Ahead": components["headers"]["Clew-Ahead"];
+                    "Clew-Completeness": components["headers"]["Clew-Completeness"];
+                    "Clew-Reads": components["headers"]["Clew-Reads"];
+                    "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
+                    "Clew-Warning": components["headers"]["Clew-Warning"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["EarlierResponse"];
                 };
             };
             default: components["responses"]["Error"];

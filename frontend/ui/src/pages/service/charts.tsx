@@ -1,9 +1,10 @@
 import type { ComponentChildren } from 'preact';
-import type { Lines, Overview } from '../../api/services';
+import type { Overview } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import { countedHref } from '../../state/range';
 import { alertHref } from '../../components/alert-link';
 import { Count, ErrorShare, OtherOutcomes, subjectHref } from '../../components/doors';
+import { useComparison, type Measure } from '../../components/overview/comparison';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { roundDuration } from '../../model/durations';
 import { formatCalls, formatNumber, formatPercent, formatPercentile } from '../../model/figures';
@@ -23,17 +24,14 @@ export const failuresOf = (overview?: Overview): string => spanset(overview?.out
 const alertOn = (service: ServiceID, row: Row, measure?: string): string | undefined =>
   (row.kind && row.name === otherOperations ? undefined : alertHref(rowSubject(service, row), measure));
 
-/** Charts of rate, errors and duration, each compared with the previous period. */
+/** Charts of rate, errors and duration, each compared with an earlier time. */
 export function Charts({ service, row, points, marks }: { service: ServiceID; row: Row; points: Overview; marks: Deployment[] }) {
   const { now } = row;
   const calls = { subject: rowSubject(service, row), time: points };
-  const lines = (of: keyof Lines, name: string, color: string): ChartLine[] => [
-    ...(row.linesBefore ? [{ name: 'previous period', values: row.linesBefore[of], color: 'var(--ink-3)', dashed: true }] : []),
-    { name, values: row.lines[of], color, filled: of !== 'p95' },
-  ];
-  const chart = (measure: string, title: string, figure: ComponentChildren, drawn: ChartLine[], format: (v: number) => string, link?: ComponentChildren) => (
+  const { control, linesOf, figure: earlier } = useComparison(calls.subject, points, row);
+  const chart = (measure: Measure, title: string, figure: ComponentChildren, drawn: ChartLine[], format: (v: number) => string, link?: ComponentChildren) => (
     <section class="panel" aria-label={title}>
-      <div class="panel-head"><h2>{title}</h2><p class="headline">{figure}</p>{link}</div>
+      <div class="panel-head"><h2>{title}</h2><p class="headline">{figure}</p>{earlier(measure)}{link}</div>
       <TimeChart label={`${title} over time`} start={points.start} step={points.step} lines={drawn} format={format} marks={marks} alert={alertOn(service, row, measure)} />
     </section>
   );
@@ -45,12 +43,15 @@ export function Charts({ service, row, points, marks }: { service: ServiceID; ro
   const slow = Math.min(row.before?.p95 ?? Infinity, now.p95) * 1e9;
   const slowCalls = attributesOf(`{ duration > ${roundDuration(slow, 'floor')} }`);
   return (
-    <div class="charts">
-      {chart('rate', 'Calls', <Count n={now.calls} of={calls}>{formatCalls(now, ' per second')}</Count>, lines('rate', 'calls per second', 'var(--accent)'), formatNumber)}
-      {chart('errors', 'Errors', now.calls > 0 && <><ErrorShare of={now} spans={calls} /><OtherOutcomes of={now} spans={calls} /></>, lines('errors', 'errors', errorsColor(row)), formatPercent,
-        now.errors > 0 && next('Compare attributes', attributesOf(failuresOf(points))))}
-      {chart('p95', 'Duration', now.calls > 0 && <a href={slowCalls} title="Explore the slow calls">p95 {formatPercentile(now.p95)}</a>, [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatPercentile,
-        now.calls > 0 && next('Call paths', whereTimeGoes))}
-    </div>
+    <>
+      {control}
+      <div class="charts">
+        {chart('rate', 'Calls', <Count n={now.calls} of={calls}>{formatCalls(now, ' per second')}</Count>, linesOf('rate', 'calls per second', 'var(--accent)'), formatNumber)}
+        {chart('errors', 'Errors', now.calls > 0 && <><ErrorShare of={now} spans={calls} /><OtherOutcomes of={now} spans={calls} /></>, linesOf('errors', 'errors', errorsColor(row)), formatPercent,
+          now.errors > 0 && next('Compare attributes', attributesOf(failuresOf(points))))}
+        {chart('p95', 'Duration', now.calls > 0 && <a href={slowCalls} title="Explore the slow calls">p95 {formatPercentile(now.p95)}</a>, [...linesOf('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatPercentile,
+          now.calls > 0 && next('Call paths', whereTimeGoes))}
+      </div>
+    </>
   );
 }

@@ -12,6 +12,7 @@ import type { ServiceID } from '../../model/services';
 import { rowSubject } from '../../model/subject';
 import { groupDigits } from '../../model/format';
 import { otherOperations } from '../../model/traceql';
+import { readVersus } from '../../model/versus';
 
 interface Props {
   known: Known;
@@ -33,6 +34,7 @@ export function Operations({ known, service, overview, marks, range }: Props) {
     <section class="panel" aria-label="Operations">
       <div class="panel-head">
         <h2>Operations</h2>
+        {readVersus(query) && <p class="quiet">Changes here are from the previous period.</p>}
         {overview.omitted ? <p class="quiet">The {groupDigits(overview.omitted)} with the fewest calls are left out.</p> : null}
         {all.some((r) => r.name === otherOperations) && (
           <p class="quiet">
