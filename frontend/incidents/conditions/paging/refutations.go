@@ -116,7 +116,8 @@ func (r *refutation) byRename(context.Context) (Excuse, error) {
 }
 
 // byOtherSpans compares the probes and the spans of the other services. If all have stopped, the way to Clew is the
-// likelier fault, and the absence waits as long as that of an environment does. Needed by TestAbsencePagesUnlessRefuted.
+// likelier fault, and the absence waits as long as that of an environment does.
+// Needed by TestAbsencePagesUnlessRefuted and TestCallersAndProbesShowLostSpans.
 func (r *refutation) byOtherSpans(ctx context.Context) (Excuse, error) {
 	c := r.condition
 	sums, err := r.readAround(ctx, r.source, rollups.Request{By: rollups.ByService | rollups.ByKind | rollups.ByFacts}, func(k *rollups.Key) []string {
@@ -155,6 +156,7 @@ func (r *refutation) hadOtherSources() bool {
 }
 
 // byNeighbours holds if the callees of a service go on without their parents, or its callers still get their answers.
+// Needed by TestCallersAndProbesShowLostSpans.
 func (r *refutation) byNeighbours(ctx context.Context) (Excuse, error) {
 	own := r.condition.node()
 	callers := r.survey.service(own).callers
