@@ -187,6 +187,8 @@ func (a *api) checkVersions(r *http.Request, t tenant.ID, out *versionsAnswer) {
 			req.Environment = &v.Environment
 		}
 		v.Check = a.runCheck(r, t, req, timeout)
+		out.completeness.Gets += v.Check.Completeness.Gets
+		out.completeness.Bytes += v.Check.Completeness.Bytes
 		if v.Check.TimedOut || !v.Check.Completeness.Complete() { // a querier gives up on sources shortly before the timeout
 			out.Lacks.Add(findings.NewLack(findings.LackCheckFailed, "a release check has not finished: ask again"))
 		}

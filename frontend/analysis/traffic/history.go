@@ -235,7 +235,7 @@ func (q *reading) readHistory(names []string) (series []rollups.Series, err erro
 		if err != nil {
 			return nil, err
 		}
-		q.failed = append(q.failed, a.Completeness.Failed...)
+		q.note(&a.Completeness)
 		series = append(series, a.Series...)
 	}
 	return series, nil

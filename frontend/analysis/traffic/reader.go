@@ -79,6 +79,8 @@ type Reader struct {
 	earlier map[rollups.Node][]rollups.Series
 	// guessedUntil is the end of the last step that had guessed facts, and outdatedUntil the same for outdated ones.
 	guessedUntil, outdatedUntil rollups.Minute
+	// gets and bytes count the reads from blocks that the next answer reports. On cold caches, a survey makes most of them.
+	gets, bytes int64
 }
 
 // NewReader returns a reader for the minutes [from, to). It can also read other minutes.
@@ -146,6 +148,8 @@ func (r *Reader) answer(ctx context.Context, id tenant.ID, req *rollups.Request,
 	}
 	a.Series = Regroup(a.Series, req.By)
 	a.Completeness.AddFailed(q.failed)
+	a.Completeness.Gets, a.Completeness.Bytes = r.gets, r.bytes
+	r.gets, r.bytes = 0, 0
 	return a, nil
 }
 

@@ -42,8 +42,15 @@ func (q *reading) read(req *rollups.Request) (a *rollups.Answer, err error) {
 			return nil, err
 		}
 	}
-	q.failed = append(q.failed, a.Completeness.Failed...)
+	q.note(&a.Completeness)
 	return a, nil
+}
+
+// note keeps what a query could not read, and what it has cost.
+func (q *reading) note(c *storage.Completeness) {
+	q.failed = append(q.failed, c.Failed...)
+	q.gets += c.Gets
+	q.bytes += c.Bytes
 }
 
 // wholeRange returns a request for one point that covers the time range of the reader.
@@ -231,7 +238,7 @@ func (q *reading) recall(nodes []rollups.Node) error {
 	if err != nil {
 		return err
 	}
-	q.failed = append(q.failed, past.failed...)
+	q.note(&storage.Completeness{Failed: past.failed, Gets: past.gets, Bytes: past.bytes})
 	byOwner := map[rollups.Node][]*part{}
 	for _, p := range q.partsOf(a.Series) {
 		byOwner[CallerOf(&p.Key)] = append(byOwner[CallerOf(&p.Key)], p)
