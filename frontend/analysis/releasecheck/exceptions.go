@@ -117,9 +117,11 @@ func (c *check) compareExceptions(ctx context.Context, all *comparison) error {
 	if c.MaxRange > 0 {
 		lately = lately.since(rollups.Of(lately.to.Time().Add(-c.MaxRange)))
 	}
-	before, err := c.readErrors(ctx, c.before, lately)
-	if err != nil {
-		return err
+	before := &errorgroups.Answer{}
+	if len(now.Groups) > 0 {
+		if before, err = c.readErrors(ctx, c.before, lately); err != nil {
+			return err
+		}
 	}
 	found, kinds := newErrors(now.Groups, before.Groups)
 	if len(now.Cut) > 0 || len(found) > 0 && (len(before.Cut) > 0 || !before.Completeness.Complete()) {

@@ -1,9 +1,11 @@
 package releasecheck
 
 import (
+	"context"
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -12,10 +14,12 @@ import (
 
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // visit is a request to a live shop. It makes one query, unless it is refused.
@@ -33,7 +37,7 @@ type live struct {
 	*site
 	rng      *rand.Rand
 	set      *columns.Set
-	q        Querier
+	q        *querier.Querier
 	rollout  time.Time
 	manner   string
 	perMin   float64
@@ -144,8 +148,62 @@ func (v *visit) failQuery(message string) {
 	v.queryFails, v.thrown, v.message = true, "QueryError", message
 }
 
-// poll sends the spans that have been exported at a time, and checks version 2.
+// poll checks version 2 at a time.
 func (l *live) poll(at time.Duration) *Answer {
+	l.export(at)
+	return l.ask(l.q, 60, func(r *Request) { r.End = l.rollout.Add(at) })
+}
+
+// failure is poll for a caller that only asks whether the version fails. It returns the reason, or "".
+func (l *live) failure(at time.Duration) string {
+	l.export(at)
+	if a := l.ask(withoutBreakdowns{l.q}, 60, func(r *Request) { r.End = l.rollout.Add(at) }); a.Verdict == Fail {
+		return a.Reasons[0].Text
+	}
+	return ""
+}
+
+// withoutBreakdowns lists no traces for the comparison of calls, which is the largest cost of a check. That comparison
+// fails only by three more calls in a request, and no visit makes more than one.
+type withoutBreakdowns struct{ *querier.Querier }
+
+func (q withoutBreakdowns) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	if r.Only != nil && r.Only.Brief {
+		return &traceql.SearchAnswer{}, nil
+	}
+	return q.Querier.SearchTraceQL(ctx, id, r)
+}
+
+// export sends the spans that have been exported at a time.
+func (l *live) export(at time.Duration) {
+	if _, err := l.set.Append(l.exported(at).OTLP(), uint64(l.rollout.Add(at).UnixNano())); err != nil {
+		l.Fatal(err)
+	}
+}
+
+// flush is the first export, into a block. Later polls find its counts in the caches, which release frees.
+func (l *live) flush(at time.Duration) (release func()) {
+	scope := &runScope{TB: l.T}
+	l.q = lab.QuerierOver(scope, querier.DefaultConfig(), l.set, lab.SetOf(l.T, l.exported(at), l.rollout.Add(at)))
+	return scope.end
+}
+
+// runScope cleans up after one run, because a test has too many to keep them all.
+type runScope struct {
+	testing.TB
+	cleanups []func()
+}
+
+func (s *runScope) Cleanup(f func()) { s.cleanups = append(s.cleanups, f) }
+
+func (s *runScope) end() {
+	for _, f := range slices.Backward(s.cleanups) {
+		f()
+	}
+}
+
+// exported returns the spans that have been exported at a time, and not before.
+func (l *live) exported(at time.Duration) *spans.Batch {
 	l.batch = spans.New()
 	l.pending = slices.DeleteFunc(l.pending, func(v visit) bool {
 		exported := (at + liveBefore - l.delays[v.version]).Truncate(exportEvery) + l.delays[v.version] - liveBefore
@@ -155,10 +213,7 @@ func (l *live) poll(at time.Duration) *Answer {
 		l.send(v)
 		return true
 	})
-	if _, err := l.set.Append(l.batch.OTLP(), uint64(l.rollout.Add(at).UnixNano())); err != nil {
-		l.Fatal(err)
-	}
-	return l.ask(l.q, 60, func(r *Request) { r.End = l.rollout.Add(at) })
+	return l.batch
 }
 
 func (l *live) send(v visit) {
@@ -230,6 +285,7 @@ func (l *live) versionAt(at time.Duration) string {
 // trouble, its end and the end of the warm-up, and every 20 seconds in between.
 func TestIdenticalVersionsThroughTroubles(t *testing.T) {
 	seed, runs := testseed.New(t), effort.Rounds(t, 1, 5, 500)
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and the polls make much garbage
 	failed := 0
 	for name, trouble := range troubles {
 		t.Run(name, func(t *testing.T) {
@@ -240,13 +296,14 @@ func TestIdenticalVersionsThroughTroubles(t *testing.T) {
 				l := newLive(t, rng, to+4*time.Minute)
 				trouble(l, from, to)
 				warm := l.rollout.Truncate(time.Minute).Add(2 * time.Minute).Sub(l.rollout)
+				defer l.flush(max(from, warm))()
 				for at := max(from, warm); at < to+time.Minute; at += 4 * time.Second {
 					isDue := func(event time.Duration) bool { return event <= at && at < event+40*time.Second }
 					if !isDue(from) && !isDue(to) && !isDue(warm) {
 						at += 16 * time.Second
 					}
-					if a := l.poll(at); a.Verdict == Fail {
-						t.Logf("run %d, %s, from %v to %v, at %v: %s", run, l.manner, from, to, at, a.Reasons[0].Text)
+					if why := l.failure(at); why != "" {
+						t.Logf("run %d, %s, from %v to %v, at %v: %s", run, l.manner, from, to, at, why)
 						return Fail
 					}
 				}
@@ -298,6 +355,7 @@ var defects = map[string]func(*rand.Rand, *visit){
 func TestBadVersionsThroughTroubles(t *testing.T) {
 	const until = 20 * time.Minute
 	seed, runs := testseed.New(t), effort.Rounds(t, 2, 10, 200)
+	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	for name, defect := range defects {
 		t.Run(name, func(t *testing.T) {
 			got := tally(t, runs, func(run int) Verdict {
@@ -311,12 +369,12 @@ func TestBadVersionsThroughTroubles(t *testing.T) {
 				if from := between(rng, -8*time.Minute, 8*time.Minute); run%2 == 1 {
 					troubles[oneOf(rng, "a database fails", "a database is slow", "a scanner", "one customer fails")](l, from, from+2*time.Minute)
 				}
-				var a *Answer
 				for at := 4 * time.Minute; at <= until; at += 2 * time.Minute {
-					if a = l.poll(at); a.Verdict == Fail {
+					if l.failure(at) != "" {
 						return Fail
 					}
 				}
+				a := l.poll(until)
 				t.Logf("run %d, %s: %s", run, l.manner, a.Reasons[0].Text)
 				return a.Verdict
 			})
