@@ -1,7 +1,6 @@
 package releasecheck
 
 import (
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -235,26 +234,32 @@ func TestPastVersion(t *testing.T) {
 
 // Half of the baselines have had an outage. Leaving those out must not make the others look better than they are.
 func TestRolloutsAfterIncidents(t *testing.T) {
-	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	rollouts := effort.Rounds(t, 4, 40, 1000)
+	seed, rollouts := testseed.New(t), effort.Rounds(t, 4, 40, 1000)
 	for name, change := range sorts {
-		got := tally(t, rollouts, func(round int) Verdict {
-			before := randomService(rng, .02*rng.Float64())
-			during := changed(before, func(e *endpoint) { e.errors += .5 * float64(round%2) })
-			now := changed(before, change)
-			s := newSite(t)
-			s.serve("1", 0, 20, 60, func(int) call { return randomCall(rng, before) })
-			s.serve("1", 20, 25, 60, func(int) call { return randomCall(rng, during) })
-			s.serve("1", 25, 30, 60, func(int) call { return randomCall(rng, before) })
-			s.serve("2", 30, 42, 100, func(int) call { return randomCall(rng, now) })
-			return s.ask(s.querier(), 42, nil).Verdict
+		t.Run(name, func(t *testing.T) {
+			want := Fail
+			if name == "identical" {
+				want = Pass
+			}
+			got := tally(t, rollouts, func(round int) Verdict {
+				rng := randomOf(seed, name, round)
+				before := randomService(rng, .02*rng.Float64())
+				during := changed(before, func(e *endpoint) { e.errors += .5 * float64(round%2) })
+				now := changed(before, change)
+				s := newSite(t)
+				s.serve("1", 0, 20, 60, func(int) call { return randomCall(rng, before) })
+				s.serve("1", 20, 25, 60, func(int) call { return randomCall(rng, during) })
+				s.serve("1", 25, 30, 60, func(int) call { return randomCall(rng, before) })
+				s.serve("2", 30, 42, 100, func(int) call { return randomCall(rng, now) })
+				a := s.ask(s.querier(), 42, nil)
+				if a.Verdict != want {
+					t.Logf("round %d: %s", round, textsOf(a))
+				}
+				return a.Verdict
+			})
+			if got[want] < rollouts-1-rollouts/20 {
+				t.Errorf("only %d of %d get the verdict %s", got[want], rollouts, want)
+			}
 		})
-		want := Fail
-		if name == "identical" {
-			want = Pass
-		}
-		if got[want] < rollouts-1-rollouts/20 {
-			t.Errorf("%s: %v", name, got)
-		}
 	}
 }

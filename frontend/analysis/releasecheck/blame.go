@@ -39,6 +39,8 @@ type history struct {
 	later   float64
 	// badCall is the condition for the calls to a dependency that cause the trouble, if any do.
 	badCall string
+	// sample has some of the trouble's bad calls.
+	sample traits
 }
 
 // excuse says why the calls of some minutes are no evidence against a version.
@@ -150,7 +152,7 @@ func (c *check) examine(ctx context.Context, r *Reason, h *history) (*excuse, er
 	case cause == aDependency && isOver:
 		e.why, e.allowsPass = "it has ended by itself", true
 	case cause == aDependency && (r.Of != "latency" || c.hasOutage): // a version may well slow a dependency down for everybody
-		e.why, err = c.findOutage(ctx, e.during.from)
+		e.why, err = c.findOutage(ctx, h)
 		isOwn = e.why == ""
 	default:
 		isOwn = true
@@ -174,7 +176,12 @@ func isMuchWorse(a, b course.Count) bool {
 // known cause, a trouble of another size is another one.
 func (h *history) beganBefore(version *Side, cause cause) bool {
 	t := h.trouble
-	ending, evidence := h.baseline[:h.tickOf(version.warm)].EndingLike(t, h.calm)
+	earlier := h.baseline[:h.tickOf(version.warm)]
+	// A few good calls are too little to tell from a small trouble, but enough to show that a large one has ended.
+	if worst := earlier.Worst(course.Count{}); worst.Over(earlier[worst.To:].Sum()) >= convincing {
+		earlier = earlier[worst.To:]
+	}
+	ending, evidence := earlier.EndingLike(t, h.calm)
 	isAlike := cause != "" || !isMuchWorse(t.Count, ending) && !isMuchWorse(ending, t.Count)
 	return evidence >= t.Doubtful() && isAlike && t.Over(h.version[:t.From].Sum()) < convincing
 }

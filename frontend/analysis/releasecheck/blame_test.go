@@ -34,6 +34,7 @@ func TestWhatIsEvidence(t *testing.T) {
 	isLarge := func(v *visit) bool { return v.customer == "large" }
 	throw := func(v *visit) { v.thrown = "TypeError" }
 	refuse := func(v *visit) { v.failQuery("connection refused") }
+	mistype := func(v *visit) { v.failQuery("no such column") }
 	timeOut := func(v *visit) { refuse(v); v.wait(5 * time.Second) }
 	isOf := func(operation string) func(*visit) bool {
 		return func(v *visit) bool { return v.operation == operation }
@@ -57,7 +58,10 @@ func TestWhatIsEvidence(t *testing.T) {
 		"it comes three times":       {changes: []change{{4 * m, 5 * m, outage}, {9 * m, 10 * m, outage}, {14 * m, 15 * m, outage}}, at: 20 * m, want: Pass},
 		"it follows a cold start":    {changes: []change{{0, m, throw}, {3 * m, ever, outage}}, at: 8 * m, want: Unknown, says: "had run well"},
 		"it began before":            {changes: []change{{-3 * m, ever, outage}}, at: 8 * m, want: Unknown, says: "began before the version"},
-		"it began with the version":  {changes: []change{{0, ever, outage}}, at: 8 * m, want: Fail},
+		"it began with the version":  {changes: []change{{0, ever, outage}}, at: 8 * m, want: Unknown, says: "a server is down"},
+		"a wrong port":               {changes: []change{{0, ever, refuse}}, at: 8 * m, want: Fail},
+		"a missing column":           {changes: []change{{0, ever, every(3, mistype)}}, at: 8 * m, want: Fail},
+		"a query that times out":     {changes: []change{{0, ever, every(3, func(v *visit) { v.failQuery("statement timeout") })}}, at: 8 * m, want: Fail},
 		"it hits another service":    {isShared: true, changes: []change{{0, ever, outage}}, at: 8 * m, want: Unknown, says: "other services have it too"},
 		"its calls time out":         {isShared: true, changes: []change{{0, ever, every(3, timeOut)}}, at: 8 * m, want: Unknown, says: "other services have it too"},
 		"it is too early to tell":    {isShared: true, changes: []change{{0, ever, only(isNew, every(7, refuse))}}, at: 3 * m, want: Unknown, says: "other services may have it too"},
@@ -73,6 +77,7 @@ func TestWhatIsEvidence(t *testing.T) {
 		"a slowdown long afterwards": {changes: []change{{25 * m, ever, slower}}, at: 35 * m, want: Unknown, says: "had run well"},
 		"a leak ends in failures":    {changes: []change{{0, ever, leak}, {25 * m, ever, bug}}, at: 30 * m, want: Fail},
 		"a database got ever slower": {changes: []change{{-15 * m, ever, creep}}, at: 15 * m, want: Unknown, says: "began before the version"},
+		"a typo after an outage":     {changes: []change{{-4 * m, -m / 2, refuse}, {0, ever, every(13, mistype)}}, at: 15 * m, want: Fail},
 		"a rollback in vain":         {changes: []change{{-5 * m, ever, bug}}, at: 8 * m, want: Unknown, says: "began before the version"},
 		"one customer":               {changes: []change{{0, ever, only(isLarge, throw)}}, at: 8 * m, want: Unknown, says: "only one customer"},
 		"a bug beside one customer":  {changes: []change{{0, ever, only(isLarge, throw)}, {0, ever, every(7, throw)}}, at: 8 * m, want: Fail},

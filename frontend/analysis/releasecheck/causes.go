@@ -14,7 +14,6 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -37,6 +36,7 @@ const (
 
 // traits has what the traces of a sample of calls show.
 type traits struct {
+	traces []trace.ID
 	// failedCalls counts the traces. The bad ones have a call to a dependency that has not succeeded.
 	failedCalls course.Count
 	// took and waited are the nanoseconds that the calls took, and that they spent in dependencies.
@@ -46,7 +46,7 @@ type traits struct {
 	customers map[spans.Customer]float64
 }
 
-// findCause compares the bad calls of a trouble with good ones. For a dependency it sets h.badCall.
+// findCause compares the bad calls of a trouble with good ones. It sets h.sample, and for a dependency h.badCall.
 func (c *check) findCause(ctx context.Context, r *Reason, h *history) (cause, error) {
 	t := h.trouble
 	if middle := (t.From + t.To) / 2; h.version[middle:t.To].Sum().Bad >= manyCalls { // an outage may have run into a fault of the version
@@ -65,6 +65,7 @@ func (c *check) findCause(ctx context.Context, r *Reason, h *history) (cause, er
 	if err = cmp.Or(err, c.join(others)); err != nil {
 		return "", err
 	}
+	h.sample = bad
 	if customer, ok := h.findCustomer(bad, good); ok {
 		// If the baseline serves the same customer well at the same time, it is the version that cannot.
 		query := fmt.Sprintf("(%s) && { %s }", h.before.good, customer.Condition())
@@ -135,7 +136,7 @@ func (h *history) comesOnTop(areRefused bool) bool {
 	lost := share*good(h.both[t.From:t.To]) - good(h.version[t.From:t.To])
 	goOn := t.Bad-added <= margin && (lost < t.Bad/2 || !h.isWorseBeside())
 	// Far more added calls than bad ones may just be more traffic, so they are no evidence of a later start.
-	explainRise := added > max(margin, t.Bad/2) && (added < 2*t.Bad+margin || h.later >= t.Doubtful())
+	explainRise := added > max(margin, t.Bad/2) && (added < 2*t.Bad || h.later >= t.Doubtful())
 	return explainRise || areRefused && h.later >= t.Doubtful() && goOn
 }
 
@@ -168,13 +169,14 @@ func (c *check) readTraits(ctx context.Context, search string, within storage.Ti
 	for i := range listed.Traces {
 		request := spans.In(&listed.Traces[i])[0]
 		requests[listed.Traces[i].ID] = request
+		all.traces = append(all.traces, listed.Traces[i].ID)
 		all.failedCalls.Calls++
 		all.took += float64(request.End - request.Start)
 	}
 	read := func(query string, visit func(request spans.Span, found []spans.Span)) error {
 		found, err := c.spanReader().First(ctx, spans.Selection{
 			Query: query, Within: storage.TimeRange{Start: within.Start - aroundTrouble, End: within.End + aroundTrouble},
-			Sample: spans.ByID(slices.Collect(maps.Keys(requests))), Page: tracesCounted, SpansOfTrace: maxSpansOfTrace,
+			Sample: spans.ByID(all.traces), Page: tracesCounted, SpansOfTrace: maxSpansOfTrace,
 		})
 		for i := 0; err == nil && i < len(found.Traces); i++ {
 			visit(requests[found.Traces[i].ID], spans.In(&found.Traces[i]))
@@ -208,55 +210,4 @@ func (all *traits) addCalls(request spans.Span, calls []spans.Span) {
 		}
 	}
 	all.longest = append(all.longest, longest)
-}
-
-// findOutage returns why a dependency that fails the service since some minute may fail others too. It returns "" if no
-// such dependency has other callers, or if they do convincingly better.
-func (c *check) findOutage(ctx context.Context, since rollups.Minute) (why string, err error) {
-	since = max(since, c.now.measured.from)
-	calm := period{c.now.began - min(c.now.began, longest), c.now.began}
-	during := period{since, min(since+longest, c.end())}
-	edges, err := c.q.Rollups(ctx, c.tenant, &rollups.Request{Subject: rollups.Edges, From: calm.from, To: during.to, Step: 1,
-		By: rollups.ByClient | rollups.ByServer | rollups.ByEnvironment, HTTPErrors: true})
-	if err != nil {
-		return "", err
-	}
-	c.addCompleteness(&edges.Completeness)
-	isOwn := func(n rollups.Node) bool {
-		return n.Name == c.Service.Name || slices.Contains(c.profile.Sidecars, n.Name)
-	}
-	// others has only the failures beyond the usual ones.
-	own, others, hitsOthers := map[rollups.Node]course.Count{}, map[rollups.Node]course.Count{}, map[rollups.Node]bool{}
-	for _, e := range edges.Series {
-		before, now := calm.failuresOf(e.Points, c.before.skipped), during.failuresOf(e.Points, c.now.skipped)
-		switch {
-		case isOwn(e.Server), c.place.environments != nil && !slices.Contains(c.place.environments, e.Environment):
-		case !isOwn(e.Client):
-			hitsOthers[e.Server] = hitsOthers[e.Server] || isMuchWorse(now, before)
-			now.Bad -= before.Share() * now.Calls
-			others[e.Server] = others[e.Server].Plus(now)
-		case isMuchWorse(now, before):
-			own[e.Server] = own[e.Server].Plus(now)
-		}
-	}
-	for dependency, calls := range own {
-		if hitsOthers[dependency] {
-			return "other services have it too", nil
-		}
-		if others[dependency].Calls > 0 && calls.Over(others[dependency]) < convincing {
-			why = "other services may have it too"
-		}
-	}
-	return why, nil
-}
-
-// failuresOf counts the stored calls of a period, outside some minutes.
-func (p period) failuresOf(points []rollups.Point, skipped minutes) (all course.Count) {
-	for _, point := range points {
-		if p.from <= point.Minute && point.Minute < p.to && !skipped[point.Minute] {
-			calls, failed := point.Stored()
-			all = all.Plus(course.Count{Calls: calls, Bad: failed})
-		}
-	}
-	return all
 }

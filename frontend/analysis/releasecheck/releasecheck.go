@@ -7,6 +7,7 @@
 //	baseline.go    leaves out the minutes of the baseline's incidents
 //	blame.go       excuses the failures that did not begin with the version
 //	causes.go      finds the dependency, the customer or the scanner behind them
+//	outage.go      tells a dependency's outage from a version's bad calls, if both would have begun with the rollout
 //	operations.go  reads their calls, and divides them by operation and time
 //	sorts.go       sets cold starts, waits and stand-ins apart
 //	statistics.go  tests a share or a typical value
@@ -235,6 +236,10 @@ func hasFailure(reasons []Reason) bool {
 	return slices.ContainsFunc(reasons, func(r Reason) bool { return r.Verdict == Fail })
 }
 
+func allPass(reasons []Reason) bool {
+	return !slices.ContainsFunc(reasons, func(r Reason) bool { return r.Verdict != Pass })
+}
+
 func (c *check) add(reasons ...Reason) { c.out.Reasons = append(c.out.Reasons, reasons...) }
 
 // addWorst adds the worst few of some reasons.
@@ -321,8 +326,8 @@ func (c *check) compareWarm(ctx context.Context, all *calls) error {
 	usual := all.withoutColdStarts()
 	repeats := c.start(ctx, func(c *check, ctx context.Context) error { return c.compareCalls(ctx, usual) })
 	defer repeats.stop()
-	var hidden *branch
-	if !hasFailure(reasons) {
+	var hidden *branch // it can only withhold a pass, so most polls do without it
+	if allPass(reasons) && allPass(c.out.Reasons) {
 		hidden = c.start(ctx, (*check).doubtHidden)
 		defer hidden.stop()
 	}
@@ -336,11 +341,8 @@ func (c *check) compareWarm(ctx context.Context, all *calls) error {
 	if err := c.compareExceptions(ctx, all.comparison); err != nil {
 		return err
 	}
-	if err := c.join(repeats); err != nil || hasFailure(c.out.Reasons) {
+	if err := c.join(repeats); err != nil || hidden == nil {
 		return err
-	}
-	if hidden == nil { // the examples have shown the failures to be too few
-		return c.doubtHidden(ctx)
 	}
 	return c.join(hidden)
 }
