@@ -191,6 +191,14 @@ test('a card leads to the deployment, the alerts and the difference from before'
   await page.locator('.row.selected', { hasText: 'PlaceOrder' }).waitFor();
 });
 
+test('without a receiver, an incident says why it cannot be muted', async () => {
+  await logIn('ann', `/incident/${release.incidentId}`);
+  await button('Mute…').press('Enter');
+  await page.getByRole('dialog').getByText('No route of ruler.receivers_file is for this tenant').waitFor();
+  await inspect('no-mute');
+  await page.keyboard.press('Escape');
+});
+
 test('the address alone gives the numbers and the exception, also as Markdown', async () => {
   await page.goto(`${app}/incident/${outage.incidentId}`);
   await page.getByRole('heading', { level: 1, name: outage.title }).waitFor();

@@ -170,15 +170,6 @@ test('the address of a page has its own namespaces, whatever the reader chose la
   await picker.selectOption('');
 });
 
-test('without a receiver, an incident says why it cannot be muted', async () => {
-  await go('services');
-  await page.locator('a[href*="/incident/"]').first().click();
-  await page.getByRole('button', { name: 'Mute…' }).press('Enter');
-  await page.getByRole('dialog').getByText('No route of ruler.receivers_file is for this tenant').waitFor();
-  await picture('no-mute');
-  assert.deepEqual(await axe(page), []);
-});
-
 test('the rare controls of the top bar are folded, and work by keyboard', async () => {
   await go('services');
   const menu = page.getByLabel('Theme and help');

@@ -45,6 +45,7 @@ const picture = (what) => process.env.PICTURES && page.screenshot({ path: `${pro
 
 async function open() {
   await button('Saved').press('Enter');
+  await list('Team').waitFor(); // the panel's code is loaded on demand
   await list('Team').getByText('Loading…').waitFor({ state: 'hidden' });
 }
 

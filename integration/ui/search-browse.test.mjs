@@ -138,7 +138,8 @@ test('the list does not wait for the counts, which say that they are a sample, o
   await f.page.goto(`${f.clew.ui}/search?lookback=7d&limit=5`);
   const held = await asked;
   await listed(traces((_, n) => n < 5));
-  await held.continue();
+  // Only millions of spans are too many to count.
+  await held.fulfill({ json: { ...await (await held.fetch()).json(), sample: true } });
   await panel().getByText(/^Sample Only the 30 matching spans from/).waitFor();
 
   await f.page.route(route, (r) => r.fulfill({ body: 'no JSON' }));
