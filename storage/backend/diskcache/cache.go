@@ -31,7 +31,7 @@ type Cache struct {
 	logLimit loglimit.Limiter
 	m        *metrics
 
-	writes chan write
+	writes chan *write
 	purges chan purge
 	ctx    context.Context // of the goroutines
 	cancel context.CancelFunc
@@ -45,6 +45,9 @@ type Cache struct {
 	limit  int64                         // max, or less if the disk is short of space
 	queued int64                         // bytes that wait to be written
 	paused time.Time                     // writes are paused until this time
+	// unwritten has the queued writes by object key. They serve reads, because the next step of a page often needs the
+	// same bytes sooner than the disk has them.
+	unwritten map[string][]*write
 }
 
 // part is a range of an object in a file of its own.
@@ -64,8 +67,8 @@ func (p *part) size() int64 { return storedBytes(p.length) + fileOverhead }
 // free disk space, and the cache never uses more than that. Open loads existing files in the background,
 // using only their names and sizes. Close stops the goroutines.
 func Open(dir string, bytes int64, free func() (int64, error), reg prometheus.Registerer, log *slog.Logger) *Cache {
-	c := &Cache{dir: dir, max: bytes, limit: bytes, free: free, log: log, m: newMetrics(reg), writes: make(chan write, maxQueued), purges: make(chan purge),
-		blocks: map[string]map[string][]*part{}, order: list.New()}
+	c := &Cache{dir: dir, max: bytes, limit: bytes, free: free, log: log, m: newMetrics(reg), writes: make(chan *write, maxQueued), purges: make(chan purge),
+		blocks: map[string]map[string][]*part{}, order: list.New(), unwritten: map[string][]*write{}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.wg.Go(func() {
 		c.scan()
@@ -224,6 +227,7 @@ func (c *Cache) Forget(blocks ...string) {
 	for _, p := range gone {
 		c.drop(p)
 	}
+	maps.DeleteFunc(c.unwritten, func(key string, _ []*write) bool { return slices.Contains(blocks, blockOf(key)) })
 	c.mu.Unlock()
 	c.remove(gone)
 	for _, block := range blocks {

@@ -285,3 +285,33 @@ func TestOverlappingFilesAreRemoved(t *testing.T) {
 		return err == nil && len(names) == 1
 	})
 }
+
+// The writer is stopped, so all that was read stays in its queue.
+func TestQueuedPartsServeReads(t *testing.T) {
+	store, data := new(counted), make([]byte, 250)
+	for i := range data {
+		data[i] = byte(i)
+	}
+	if err := store.Put(t.Context(), key(0, 0), data); err != nil {
+		t.Fatal(err)
+	}
+	c := open(t, t.TempDir(), 1<<20, 1<<40)
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	s, ctx := c.Before(store), query(t)
+	for _, r := range []struct{ from, to, fetched int64 }{{50, 100, 50}, {60, 90, 0}, {150, 200, 50}, {70, 180, 50}, {0, 120, 50}, {0, 200, 0}, {190, 250, 50}} {
+		store.bytes.Store(0)
+		isCached := s.Cached(ctx, key(0, 0), r.from, r.to-r.from)
+		got, err := s.ReadRange(ctx, key(0, 0), r.from, r.to-r.from)
+		if err != nil || !bytes.Equal(got, data[r.from:r.to]) || store.bytes.Load() != r.fetched || isCached != (r.fetched == 0) {
+			t.Errorf("%+v: fetched %d bytes, cached is %t: %v, %v", r, store.bytes.Load(), isCached, got, err)
+		}
+	}
+	if err := s.Delete(ctx, key(0, 0)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.ReadRange(ctx, key(0, 0), 50, 10); err == nil {
+		t.Error("a deleted object is still read")
+	}
+}

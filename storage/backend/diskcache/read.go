@@ -32,18 +32,44 @@ func (c *Cache) partsOf(key string, from, to int64) []*part {
 	return parts[:n]
 }
 
-// covering is like partsOf, but returns a copy and marks the parts as visited.
-func (c *Cache) covering(key string, from, to int64) []*part {
+// covering is like partsOf, but returns a copy and marks the parts as visited. It also returns the queued writes that
+// overlap the bytes.
+func (c *Cache) covering(key string, from, to int64) ([]*part, []*write) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	parts := slices.Clone(c.partsOf(key, from, to))
 	for _, p := range parts {
 		p.visited = true
 	}
-	return parts
+	isOutside := func(w *write) bool { return w.off >= to || w.off+int64(len(w.data)) <= from }
+	return parts, slices.DeleteFunc(slices.Clone(c.unwritten[key]), isOutside)
 }
 
-// missing returns the ranges within the bytes [from, to) of an object that are not cached.
+// has reports whether the bytes [from, to) of an object are on the disk or queued for it.
+func (c *Cache) has(key string, from, to int64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(without(between(c.partsOf(key, from, to), from, to), c.unwritten[key])) == 0
+}
+
+// without returns what some writes leave of sorted ranges.
+func without(gaps []span, writes []*write) []span {
+	for _, w := range writes {
+		var left []span
+		for _, g := range gaps {
+			if g.from < w.off {
+				left = append(left, span{g.from, min(g.to, w.off)})
+			}
+			if end := w.off + int64(len(w.data)); end < g.to {
+				left = append(left, span{max(g.from, end), g.to})
+			}
+		}
+		gaps = left
+	}
+	return gaps
+}
+
+// missing returns the ranges within the bytes [from, to) of an object that are not on the disk.
 func (c *Cache) missing(key string, from, to int64) []span {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,15 +108,19 @@ func (r *reader) close() {
 	r.part, r.file = nil, nil
 }
 
-// read returns a range of the object. It reads cached bytes from disk, and fetches the rest from the store
-// in one request. If dst is not nil, the result is written to dst.
+// read returns a range of the object. It reads cached bytes from the disk or its queue, and fetches the rest
+// from the store in one request. If dst is not nil, the result is written to dst.
 func (r *reader) read(ctx context.Context, off, length int64, dst []byte) ([]byte, error) {
 	c, end := r.cache, off+length
-	parts := c.covering(r.key, off, end)
-	if dst == nil && len(parts) > 0 {
+	parts, queued := c.covering(r.key, off, end)
+	if dst == nil && len(parts)+len(queued) > 0 {
 		dst = make([]byte, length)
 	}
-	gaps := between(r.readParts(parts, off, dst), off, end)
+	gaps := without(between(r.readParts(parts, off, dst), off, end), queued)
+	for _, w := range queued {
+		from := max(off, w.off)
+		copy(dst[from-off:], w.data[from-w.off:])
+	}
 	if len(gaps) == 0 {
 		c.m.hits.Inc()
 		block.CountCached(ctx, length, true)

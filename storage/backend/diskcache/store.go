@@ -40,7 +40,7 @@ var _ block.CachedObjects = (*Store)(nil)
 
 // Cached implements block.CachedObjects.
 func (s *Store) Cached(ctx context.Context, key string, off, length int64) bool {
-	return len(s.cache.missing(key, off, off+length)) == 0 && block.IsQuery(ctx)
+	return s.cache.has(key, off, off+length) && block.IsQuery(ctx)
 }
 
 // ReadRanges implements block.CachedObjects.

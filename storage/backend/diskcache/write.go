@@ -1,6 +1,7 @@
 package diskcache
 
 import (
+	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/internal/memory"
@@ -26,28 +27,33 @@ const (
 // enqueue queues a range of an object to be written. It drops the range if the range is too large, the
 // queue is full or writes are paused.
 func (c *Cache) enqueue(key string, off int64, data []byte) {
-	n := int64(len(data))
+	w, n := &write{key, off, data}, int64(len(data))
 	c.mu.Lock()
 	fits := n > 0 && n < c.limit/8 && c.queued+n <= int64(memory.Fit(maxQueuedBytes)) && !time.Now().Before(c.paused)
 	if fits {
 		c.queued += n
+		c.unwritten[key] = append(c.unwritten[key], w)
 	}
 	c.mu.Unlock()
 	if fits {
 		select {
-		case c.writes <- write{key, off, data}:
+		case c.writes <- w:
 			return
 		default:
-			c.dequeue(n)
+			c.dequeue(w)
 		}
 	}
 	c.m.dropped.Inc()
 }
 
-func (c *Cache) dequeue(bytes int64) {
+func (c *Cache) dequeue(w *write) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.queued -= bytes
+	c.queued -= int64(len(w.data))
+	c.unwritten[w.key] = slices.DeleteFunc(c.unwritten[w.key], func(o *write) bool { return o == w })
+	if len(c.unwritten[w.key]) == 0 {
+		delete(c.unwritten, w.key)
+	}
 }
 
 // run writes until the cache is closed.
@@ -69,11 +75,11 @@ func (c *Cache) run() {
 }
 
 // writeMissing writes the ranges of w that are not cached yet.
-func (c *Cache) writeMissing(w write) {
+func (c *Cache) writeMissing(w *write) {
 	for _, s := range c.missing(w.key, w.off, w.off+int64(len(w.data))) {
 		c.write(w.key, s.from, w.data[s.from-w.off:s.to-w.off])
 	}
-	c.dequeue(int64(len(w.data)))
+	c.dequeue(w)
 }
 
 // write writes a part's file, and then evicts parts to stay within the limit.
