@@ -21,7 +21,8 @@ func parseAttribute(text string) (redaction.Attribute, error) {
 	if name == a.Key { // it has neither a scope nor a dot
 		first, _, hasDot := strings.Cut(strings.ToLower(name), ".")
 		_, notBuiltIn := traceql.Parse("{} | select(" + name + ")")
-		if hasDot && slices.Contains(attrname.Scopes, first) || notBuiltIn == nil {
+		isBuiltIn := notBuiltIn == nil && first != traceql.ScopeTrace.String() // no span stores that scope, so trace.id is a key
+		if hasDot && slices.Contains(attrname.Scopes, first) || isBuiltIn {
 			return a, fmt.Errorf("attribute %.100q: this is a built-in field, or its scope is not in lower case; if it is a key, write .%.100[1]s", name)
 		}
 		name = "." + name

@@ -228,7 +228,7 @@ func (c *spanHints) gatherFilter(e traceql.FieldExpr) {
 	f, isField := b.L.(*traceql.Field)
 	v, isValue := b.R.(*traceql.Literal)
 	switch {
-	case !isField || !isValue || f.Parent:
+	case !isField || !isValue || f.Parent || f.Scope == traceql.ScopeTrace:
 	case f.Intrinsic == traceql.SpanDuration && v.Value.Type == traceql.Duration && (b.Op == traceql.OpGreater || b.Op == traceql.OpGreaterEqual):
 		c.minDuration = max(0, time.Duration(v.Value.N))
 	case b.Op == traceql.OpEqual:
@@ -242,7 +242,7 @@ func (c *spanHints) labelOf(f *traceql.Field) string {
 	if !f.Parent && f.Intrinsic == traceql.SpanEnvironment {
 		c.environmentLabel = name
 	}
-	if !f.Parent && f.Intrinsic == traceql.NotIntrinsic && f.Scope != traceql.ScopeLink && f.Name != "service.name" {
+	if !f.Parent && f.Intrinsic == traceql.NotIntrinsic && f.Scope != traceql.ScopeLink && f.Scope != traceql.ScopeTrace && f.Name != "service.name" {
 		c.tagOf[name] = f.Name
 	}
 	return name

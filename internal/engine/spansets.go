@@ -225,9 +225,9 @@ func (w *spanWriter) ownAll(list []traceql.Attribute) []traceql.Attribute {
 	return list
 }
 
-// nameOf returns the name of a field in answers. Attributes are named without their scope.
+// nameOf returns the name of a field in answers. The span's own attributes are named without their scope.
 func nameOf(f *traceql.Field) string {
-	if f.Intrinsic == traceql.NotIntrinsic && !f.Parent {
+	if f.Intrinsic == traceql.NotIntrinsic && !scan.DependsOnTrace(*f) {
 		return f.Name
 	}
 	return f.String()

@@ -150,6 +150,8 @@ type MetricsRequest struct {
 	// Shard has the same meaning as in SearchRequest.
 	Shard   storage.Shard
 	Explain bool
+	// Table, if not nil, asks for MetricsAnswer.Table instead of series. Only the process that builds the answer needs it.
+	Table *TableRequest `json:"-"`
 }
 
 // GroupRange selects groups of by() by the hashes of their values, from First to Last.
@@ -190,6 +192,8 @@ type MetricsAnswer struct {
 	Series []Series
 	// Next is the cursor for the next page, or nil if there are no more series.
 	Next *SeriesKey
+	// Table answers MetricsRequest.Table.
+	Table *Table `json:"-"`
 	Completeness
 	Plan []PlanStep
 }

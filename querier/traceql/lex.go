@@ -231,6 +231,9 @@ func (l *lexer) word(t *token) *Error {
 	case strings.HasPrefix(rest, ".") && word == "parent":
 		l.next++
 		return l.parent(t)
+	case strings.HasPrefix(rest, ".") && word == ScopeTrace.String():
+		l.next++
+		return l.attribute(t, Field{Scope: ScopeTrace})
 	case strings.HasPrefix(rest, ".") && scope != ScopeNone:
 		l.next++
 		return l.attribute(t, Field{Scope: scope})

@@ -2,7 +2,7 @@ package traceql
 
 import "math"
 
-var scopeNames = [...]string{"", "span", "resource", "event", "link", "instrumentation"}
+var scopeNames = [...]string{"", "span", "resource", "event", "link", "instrumentation", "trace"}
 
 // String returns the name of the scope. It returns "" for ScopeNone and for a scope that only a newer
 // version knows.
@@ -19,10 +19,11 @@ func (f *Field) Known() bool {
 	return int(f.Scope) < len(scopeNames) && (f.Intrinsic == NotIntrinsic || f.Intrinsic.String() != "")
 }
 
+// scopeOf leaves out ScopeTrace, which has no place after `parent.`: parent.trace.id is the parent's attribute trace.id.
 func scopeOf(name string) Scope {
-	for i := 1; i < len(scopeNames); i++ {
-		if scopeNames[i] == name {
-			return Scope(i)
+	for s := ScopeSpan; s < ScopeTrace; s++ {
+		if scopeNames[s] == name {
+			return s
 		}
 	}
 	return ScopeNone

@@ -59,6 +59,7 @@ const (
 	ScopeEvent           Scope = 3
 	ScopeLink            Scope = 4
 	ScopeInstrumentation Scope = 5
+	ScopeTrace           Scope = 6 // a Clew extension: a span attribute of the nearest span in the trace that has it
 )
 
 // AggregateFunc is a function over the spans of a spanset.

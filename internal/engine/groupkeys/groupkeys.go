@@ -177,13 +177,9 @@ func (t *Table) Number(k Key) (n int32, isNew bool) {
 	if 2*len(t.entries) >= len(t.slots) {
 		t.grow()
 	}
-	mixed := k.Hash * mixer
-	tag := mixed &^ numberBits
-	at := mixed >> t.shift
-	for ; t.slots[at] != 0; at = (at + 1) & uint64(len(t.slots)-1) {
-		if slot := t.slots[at]; slot&^numberBits == tag && t.At(int(uint32(slot))-1).Text == k.Text {
-			return int32(slot) - 1, false
-		}
+	at := t.slotOf(k)
+	if t.slots[at] != 0 {
+		return int32(t.slots[at]) - 1, false
 	}
 	if len(k.Text) > cap(t.texts)-len(t.texts) {
 		const maxDoubled = 8 << 20 // append alone would copy the texts more often
@@ -191,8 +187,30 @@ func (t *Table) Number(k Key) (n int32, isNew bool) {
 	}
 	t.texts = append(t.texts, k.Text...)
 	t.entries = append(t.entries, entry{k.Hash, len(t.texts)})
-	t.slots[at] = tag | uint64(len(t.entries))
+	t.slots[at] = k.Hash*mixer&^numberBits | uint64(len(t.entries))
 	return int32(len(t.entries) - 1), true
+}
+
+// Find returns the number of a key, if the table has it. It must not be called after Trim.
+func (t *Table) Find(k Key) (n int32, ok bool) {
+	if len(t.entries) == 0 {
+		return 0, false
+	}
+	slot := t.slots[t.slotOf(k)]
+	return int32(slot) - 1, slot != 0
+}
+
+// slotOf returns the index of the slot that has a key, or else of the empty one where it belongs.
+func (t *Table) slotOf(k Key) uint64 {
+	mixed := k.Hash * mixer
+	tag := mixed &^ numberBits
+	at := mixed >> t.shift
+	for ; t.slots[at] != 0; at = (at + 1) & uint64(len(t.slots)-1) {
+		if slot := t.slots[at]; slot&^numberBits == tag && t.At(int(uint32(slot))-1).Text == k.Text {
+			break
+		}
+	}
+	return at
 }
 
 // grow doubles the slots. Their order follows the tags, so this reads and writes memory in sequence.

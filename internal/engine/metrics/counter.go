@@ -1,8 +1,6 @@
 package metrics
 
 import (
-	"slices"
-
 	"github.com/clewtrace/clew/internal/engine/cellindex"
 	"github.com/clewtrace/clew/internal/engine/exemplars"
 	"github.com/clewtrace/clew/internal/engine/groupkeys"
@@ -45,6 +43,9 @@ func newSeriesCounter(p *metricsPipeline) *seriesCounter {
 func (t *seriesCounter) clear() {
 	spare := min(t.query.maxBytes/32, 1<<20)
 	t.counts = counts{cells: cellindex.New(t.points, spare), buckets: cellindex.New(quantiles.Buckets, spare)}
+	if t.hasBins && t.query.maxExemplars == 0 { // a quantile has buckets only for its exemplars
+		t.buckets = cellindex.New(quantiles.Buckets, 0)
+	}
 }
 
 // lostExemplars reports whether the exemplars were dropped for want of memory.
@@ -63,7 +64,12 @@ func (t *seriesCounter) Count(r *scan.Scan, rows storage.Bitmap) error {
 	most := t.rowsAtOnce(1)
 	var err error
 	// Spans with several values take a separate, slower path.
-	lists := t.Attr != nil && scan.IsPerEvent(t.Attr) || slices.ContainsFunc(t.By, scan.IsPerEvent)
+	lists := t.Attr != nil && scan.IsPerEvent(t.Attr)
+	for i := 0; i < len(t.By) && !lists; i++ {
+		if lists, err = r.HasElements(t.By[i]); err != nil {
+			return err
+		}
+	}
 	var multi *multiValued
 	var groups func(rows []int32)
 	var measure func(rows []int32, dst []amount) (lists bool)

@@ -19,6 +19,7 @@ type evaluation struct {
 	steps     []traceql.MetricsExpr // those that are left
 	collector *timeseries.Collector // of steps[0]
 	ranked    map[traceql.MetricsExpr][]*timeseries.Kept
+	table     *table // gets the groups instead of the collector, if the request asks for one
 
 	page     timeseries.Page // the result of the last step
 	warnings []string
@@ -27,6 +28,9 @@ type evaluation struct {
 
 func newEvaluation(q *metricsQuery) *evaluation {
 	e := &evaluation{query: q, ranked: map[traceql.MetricsExpr][]*timeseries.Kept{}}
+	if r := q.request.Table; r != nil {
+		e.table = &table{query: q, most: r.Rows}
+	}
 	e.addRankedOperands(q.expr)
 	e.steps = append(e.steps, q.expr)
 	e.beginStep()
@@ -105,6 +109,9 @@ func (e *evaluation) memoryUsed() (n int64) {
 	if e.collector != nil {
 		n = e.collector.MemoryUsed()
 	}
+	if e.table != nil {
+		n += e.table.bytes
+	}
 	for _, series := range e.ranked {
 		for _, s := range series {
 			n += s.Bytes()
@@ -117,6 +124,9 @@ func (e *evaluation) memoryUsed() (n int64) {
 func (e *evaluation) add(ctx context.Context, m *Aggregator) error {
 	for t := range m.seriesCounters {
 		t.distinctLimits(&e.distinct)
+	}
+	if e.table != nil {
+		return e.table.add(ctx, m)
 	}
 	return e.each(ctx, m, e.steps[0], func(c *timeseries.Candidate) error { return e.collector.Add(ctx, c) })
 }
@@ -176,6 +186,9 @@ func (e *evaluation) answer(ctx context.Context) (_ *traceql.MetricsAnswer, err 
 		const format = "there are %d series, and only %d to %d are here, in the order of their size and traffic; " +
 			"use topk() or fewer attributes in by()"
 		warnings = slices.Insert(warnings, 0, fmt.Sprintf(format, p.All, p.Before+1, p.Before+len(p.Series)))
+	}
+	if e.table != nil {
+		out.Table = e.table.answer()
 	}
 	out.Distinct = e.distinct
 	out.Truncated = strings.Join(warnings, "; ")

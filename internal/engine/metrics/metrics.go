@@ -2,7 +2,8 @@
 // It takes them from batches, from the rollups of a block, from a cached Partial, or from another process.
 // The answer depends only on the spans, and not on how they were divided or in which order they came.
 //
-// If the groups of by() do not fit into memory, Passes has them counted in turn.
+// If the groups of by() do not fit into memory, Passes has them counted in turn. table.go puts the results of several
+// functions side by side.
 //
 // Package compare does the counting for compare(), and package timeseries builds the answer.
 package metrics
@@ -65,6 +66,7 @@ type metricsPipeline struct {
 	*traceql.MetricsPipeline
 	query      *metricsQuery
 	program    *engine.Program
+	repeats    bool                // the previous pipeline selects the same spans
 	byNames    []string            // the names of the labels
 	weighted   bool                // spans count by their weights; see weighted.go
 	comparison *compare.Query      // nil unless the function is compare()
@@ -114,6 +116,11 @@ func New(req *traceql.MetricsRequest, o Options) (*Aggregator, error) {
 	if err := q.compile(q.expr, o.MaxBy); err != nil {
 		return nil, err
 	}
+	if req.Table != nil {
+		if err := q.checkTable(); err != nil {
+			return nil, err
+		}
+	}
 	if q.maxSeries == 0 {
 		q.maxSeries = q.defaultSeries(cmp.Or(o.MaxSeries, 1000))
 	}
@@ -148,6 +155,7 @@ func (q *metricsQuery) compile(e traceql.MetricsExpr, maxBy int) error {
 			return &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("by() has %d attributes, and %d are allowed (querier.max_by)", len(e.By), maxBy)}
 		}
 		p := &metricsPipeline{MetricsPipeline: e, query: q}
+		p.repeats = len(q.pipelines) > 0 && q.pipelines[len(q.pipelines)-1].Pipeline.String() == e.Pipeline.String()
 		for _, f := range e.By {
 			p.byNames = append(p.byNames, f.String())
 		}
@@ -296,21 +304,25 @@ func (m *Aggregator) observeLocally(ctx context.Context, b storage.Batch, only, 
 
 // eachSelection calls count for each pipeline that selects any rows.
 func (m *Aggregator) eachSelection(r *scan.Scan, only, without storage.Bitmap, count func(c counter, rows storage.Bitmap) error) error {
+	mark := r.Mark()
+	defer r.Release(mark)
+	var rows storage.Bitmap
 	for i, p := range m.query.pipelines {
-		mark := r.Mark()
-		rows, err := p.program.Rows(r, only)
-		if err != nil {
-			return err
-		}
-		for i, w := range without {
-			rows[i] &^= w
+		if !p.repeats {
+			r.Release(mark)
+			var err error
+			if rows, err = p.program.Rows(r, only); err != nil {
+				return err
+			}
+			for i, w := range without {
+				rows[i] &^= w
+			}
 		}
 		if rows.Any() {
 			if err := count(m.counts[i], rows); err != nil {
 				return err
 			}
 		}
-		r.Release(mark)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func (t *seriesCounter) multiValued(r *scan.Scan) (*multiValued, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.by, s.elementwise = append(s.by, read), append(s.elementwise, scan.IsPerEvent(f))
+		s.by, s.elementwise = append(s.by, read), append(s.elementwise, scan.IsElementwise(f))
 	}
 	return s, nil
 }

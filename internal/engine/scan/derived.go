@@ -87,6 +87,9 @@ func (r *Scan) ColumnOf(f storage.Field, rows storage.Bitmap) (c storage.Column,
 	if f != operationField || r.columns[f] != nil {
 		return r.Column(f)
 	}
+	if r.lastComputed != nil && slices.Equal(rows, r.lastRows) {
+		return r.lastComputed, nil
+	}
 	if r.computedRows += rows.Count() + r.Rows/16; r.computedRows > r.Rows { // from now on, all rows at once are cheaper
 		return r.Column(f)
 	}
@@ -94,6 +97,9 @@ func (r *Scan) ColumnOf(f storage.Field, rows storage.Bitmap) (c storage.Column,
 		c, err = readColumn(r.Ctx, Narrow(r.Batch, rows), f, rows)
 		return err
 	})
+	if err == nil {
+		r.lastComputed, r.lastRows = c, append(r.lastRows[:0], rows...)
+	}
 	return c, err
 }
 
@@ -108,6 +114,9 @@ func (r *Scan) OnlyTraces(traces []uint32) {
 
 // readColumn is Batch.Column, for the pseudo-fields too. Only some rows need a value, unless rows is nil.
 func readColumn(ctx context.Context, b storage.Batch, f storage.Field, rows storage.Bitmap) (storage.Column, error) {
+	if f.Of == ofTrace {
+		return readTraceColumn(ctx, b, f.Key)
+	}
 	if IsDerived(f) {
 		return derivations[f.Of-firstDerived].compute(ctx, b, rows)
 	}

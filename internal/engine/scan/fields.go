@@ -61,6 +61,7 @@ func ColumnsOf(f *traceql.Field) *Columns {
 		traceql.ScopeEvent:           {storage.OfEvent},
 		traceql.ScopeLink:            {storage.OfLink},
 		traceql.ScopeInstrumentation: {storage.OfScope},
+		traceql.ScopeTrace:           {ofTrace},
 	}[f.Scope]
 	out := &Columns{Convert: datum.FromAttribute}
 	if IsPerEvent(f) {
@@ -84,7 +85,9 @@ func IsPerEvent(f *traceql.Field) bool {
 func IsTraceField(i traceql.Intrinsic) bool { return i.Info().Extent == traceql.PerTrace }
 
 // DependsOnTrace reports whether a span's value of the field depends on other spans.
-func DependsOnTrace(f traceql.Field) bool { return f.Parent || f.Intrinsic.Info().NeedsTrace }
+func DependsOnTrace(f traceql.Field) bool {
+	return f.Parent || f.Scope == traceql.ScopeTrace || f.Intrinsic.Info().NeedsTrace
+}
 
 // Scopes maps the attribute scopes of TraceQL to those of storage, in the order of traceql's constants.
 var Scopes = []struct {

@@ -13,6 +13,9 @@ func Reads(f *traceql.Field) []storage.Field {
 	if f.Intrinsic.Info().Origin == traceql.Derived {
 		return slices.Clip(derivations[f.Intrinsic].reads())
 	}
+	if f.Scope == traceql.ScopeTrace {
+		return []storage.Field{{Of: storage.OfSpan, Key: f.Name}}
+	}
 	if from := ColumnsOf(f); from != nil {
 		return from.Fields
 	}

@@ -29,6 +29,8 @@ type Scan struct {
 	narrowed     storage.Batch   // to usedRows; see batchFor
 	parsed       []storage.Field // see listsOf and ColumnWith
 	computedRows int             // the work of ColumnOf so far
+	lastRows     storage.Bitmap  // those of lastComputed
+	lastComputed storage.Column  // by ColumnOf; the pipelines of a query often begin alike
 
 	// Scratch space, reused by later scans. Bitmaps are allocated and released like a stack.
 	bitmaps      []storage.Bitmap
@@ -109,6 +111,7 @@ func (r *Scan) End() {
 	r.usedRows, r.computedRows = nil, 0
 	r.narrowed = nil
 	r.parsed = nil
+	r.lastComputed = nil
 	r.Ctx, r.Batch, r.Traces, r.spanTree, r.parentless, r.bitmapsInUse, r.Check, r.slots, r.hasSlot = nil, nil, nil, nil, nil, 0, storage.CancelCheck{}, nil, false
 	runs.Put(r)
 }

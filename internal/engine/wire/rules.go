@@ -17,11 +17,15 @@ var rulesPrefixes = []struct {
 	text   string
 	fields []traceql.Intrinsic
 }{
+	{withTraceScope, nil},
 	{"with outcomes: ", []traceql.Intrinsic{traceql.SpanOutcome, traceql.SpanCode, traceql.SpanCallOutcome}},
 	{"with classes: ", []traceql.Intrinsic{traceql.SpanClass}},
 	{"with environments: ", []traceql.Intrinsic{traceql.SpanEnvironment}},
 	{"with rules: ", nil},
 }
+
+// withTraceScope is for a query with a field trace.KEY. Release 0.6.0 cannot parse that, and declines an unknown What.
+const withTraceScope = "with the trace scope: "
 
 // withRulesOf returns the request with the rules of a context, if its answer depends on them. The default weights
 // need none, because they follow from the span's trace state alone.
@@ -33,15 +37,16 @@ func (r *Request) withRulesOf(ctx context.Context) (*Request, error) {
 	query, _ := traceql.ParseSent(r.Query) // it is nil if there is no text, and the receiver reports an invalid one
 	hasOwnWeights := query != nil && query.ReadsWeights() && rules.String() != ""
 	hasDerivedField := scan.DerivedIn(query, &r.Field) != derived.Parts{}
-	if r.What != Edges && !hasDerivedField && !hasOwnWeights {
+	fields := traceql.Fields(query, &r.Field)
+	hasTraceScope := slices.ContainsFunc(fields, func(f *traceql.Field) bool { return f.Scope == traceql.ScopeTrace })
+	if r.What != Edges && !hasDerivedField && !hasOwnWeights && !hasTraceScope {
 		return r, nil
 	}
 	out := *r
 	out.Rules, out.RulesID = rules.String(), rules.ID()
-	fields := traceql.Fields(query, &r.Field)
 	for _, prefix := range rulesPrefixes {
 		out.What = prefix.text + r.What
-		if slices.ContainsFunc(fields, func(f *traceql.Field) bool { return slices.Contains(prefix.fields, f.Intrinsic) }) {
+		if hasTraceScope || slices.ContainsFunc(fields, func(f *traceql.Field) bool { return slices.Contains(prefix.fields, f.Intrinsic) }) {
 			break
 		}
 	}

@@ -27,6 +27,10 @@
 //   - event. and link. fields are arrays with one element per event or link, in order. An element is nil
 //     if its event or link lacks the field, and the whole field is nil if all of them lack it.
 //   - parent. fields are the fields of the span's parent in the tree, or nil if it has no parent.
+//   - trace.x is the span attribute x as text, of the span or else of its nearest ancestor that has one. Without any, it
+//     is the first in preorder within the smallest subtree around the span that has one, or else within the trace. Only
+//     numbers, booleans and strings other than "" have a text, and an array keeps the elements that have one. The by of a
+//     metrics function treats such an array like that of an event field.
 //   - nestedSetLeft and nestedSetRight come from a counter that starts at 1 and advances whenever a
 //     depth-first traversal enters or leaves a span. Roots and siblings are ordered by (start, ID,
 //     identity). nestedSetParent is the nestedSetLeft of the parent in the tree. For a span without a

@@ -135,7 +135,7 @@ func countsOf(m *traceql.MetricsPipeline, s *span, measured bool) (out []count) 
 	fields := []traceql.Value{own}
 	for _, f := range m.By {
 		v := expressible(s.field(f))
-		if v.Type == traceql.Array && !isPerEvent(f) {
+		if v.Type == traceql.Array && !isPerEvent(f) && f.Scope != traceql.ScopeTrace {
 			v = traceql.Value{Type: whole, A: []traceql.Value{v}}
 		}
 		fields = append(fields, v)

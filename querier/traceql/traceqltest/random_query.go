@@ -99,7 +99,7 @@ func scalarText(rng *rand.Rand, depth int) string {
 }
 
 func attributeText(rng *rand.Rand) string {
-	return pick(rng, ".", ".", "span.", "span.", "resource.", "event.", "link.", "instrumentation.", "parent.", "parent.span.", "parent.resource.", "parent.event.") + pick(rng, keys...)
+	return pick(rng, ".", ".", "span.", "span.", "resource.", "event.", "link.", "instrumentation.", "parent.", "parent.span.", "parent.resource.", "parent.event.", "trace.") + pick(rng, keys...)
 }
 
 func fieldText(rng *rand.Rand) string {

@@ -111,7 +111,7 @@ func (s spanset) answer(fields []*traceql.Field, limit int) traceql.Spanset {
 
 // nameOf is the name of a field in answers.
 func nameOf(f *traceql.Field) string {
-	if f.Intrinsic == traceql.NotIntrinsic && !f.Parent {
+	if f.Intrinsic == traceql.NotIntrinsic && !f.Parent && f.Scope != traceql.ScopeTrace {
 		return f.Name
 	}
 	return f.String()

@@ -130,6 +130,8 @@ func (s *span) attribute(f *traceql.Field) traceql.Value {
 		return s.attributes[traceql.ScopeResource][f.Name]
 	case traceql.ScopeEvent, traceql.ScopeLink:
 		return s.perEvent(f)
+	case traceql.ScopeTrace:
+		return s.ofTrace(f.Name)
 	}
 	return s.attributes[f.Scope][f.Name]
 }
