@@ -15,11 +15,12 @@ import (
 // clewAPI returns Clew's own API, which the UI and language models use.
 func (p *process) clewAPI(q frontend.FullQuerier, kept *archived.Service, o frontend.Options) http.Handler {
 	routes := clewapi.SavedQueries(p.savedQueries(), o.Logger)
-	routes = append(routes, clewapi.RuleRoutes(p.ruler.WebAPI(frontend.InEnvironment(call.To(q))))...)
+	rules := p.ruler.WebAPI(frontend.InEnvironment(call.To(q)))
+	routes = append(routes, clewapi.RuleRoutes(rules)...)
 	routes = append(routes, clewapi.NotificationRoutes(p.notifications)...)
 	routes = append(routes, clewapi.Archive(kept)...)
 	routes = append(routes, clewapi.Usage(p.usage())...)
-	return clewapi.NewWithRecord(p.storedFindings, p.c.Frontend, q, o, routes...)
+	return clewapi.NewWithRecord(p.storedFindings, rules.Calls, p.c.Frontend, q, o, routes...)
 }
 
 // savedQueries returns an accessor for the saved queries. The accessor fails until the store is known to

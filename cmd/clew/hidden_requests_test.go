@@ -192,7 +192,8 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	own("llm", "", "exists=true", "conversation=value-1", "trace="+spans.ids[0], "trace="+spans.ids[1])
 	own("queries", "")
 	own("incidents", "", "service=service-1")
-	own("customers", "incident=none") // the tests of frontend/incidents have incidents with customers
+	own("customers", "incident=none", "slo=none") // the tests of frontend/incidents have incidents with customers
+	own("customers", "service=service-1", "service=service-2&sort=failures&limit=2", "service=service-1&attribute=http.route&sort=p95", "service=service-0&environment=value-1")
 	own("alerts", "", "service=service-1")
 	own("notifications", "")
 	own("rules", "")
@@ -226,6 +227,7 @@ func hiddenModels(at time.Time, spans *told) map[string][]string {
 		"get-findings":          {"{" + within + "}"},
 		"get-past-findings":     {"{" + within + "}"},
 		"get-llm-usage":         {"{" + within + "}", `{"conversation":"value-2",` + within + "}"},
+		"get-customers":         {`{"service":"service-1",` + within + "}"},
 		"get-errors":            {"{" + within + "}"},
 		"get-service-graph":     {`{"service":"service-1",` + within + "}"},
 		"get-statements":        {"{" + within + "}", `{"name":"value-1",` + within + "}"},

@@ -94,6 +94,8 @@ func TestModels(t *testing.T) {
 			{"a", "compare-traces", map[string]any{"a": id, "b": id}, `"summary"`, false},
 			{"a", "get-llm-usage", nil, `"total":{"name":"","calls":0,`, false},
 			{"a", "get-llm-usage", map[string]any{"trace": id}, `"steps":[]`, false},
+			{"shop", "get-customers", map[string]any{"service": "payment"}, `"failures":`, false},
+			{"a", "get-customers", map[string]any{"slo": "none"}, "no such SLO", true},
 			{"a", "get-statements", nil, `"dependencies":[`, false},
 			{"a", "check-instrumentation", map[string]any{"service": telling}, `"notices":[`, false},
 			{"shop", "get-findings", map[string]any{"service": "paymnet"}, `did you mean "payment"?`, true},

@@ -155,6 +155,7 @@ func (c *apiClient) changeEverything() {
 
 	incident := c.textAt(c.must("GET", "/incidents?examine=true&"+recordedHour(), ""), "incidents", "id")
 	c.must("GET", "/customers?incident="+incident, "")
+	c.must("GET", "/customers?service=payment&attribute=card.brand&"+recordedHour(), "")
 	review := "/incidents/" + incident + "/review"
 	c.must("PUT", review, `{"status": "acknowledged"}`)
 	c.must("GET", "/findings?"+recordedHour(), "")

@@ -57,11 +57,14 @@ var intendedDifferences = []intendedDifference{
 	{request: `^GET /api/clew/(services|graph) `, what: `added \.body\.unconfirmed`, reason: "without an incident history, only examine=true tells which trouble has ended"},
 	{request: `^GET /api/clew/find |^MCP find-traces-by-value`, what: `added .*\.urlQuery`, reason: "the answer says how to find the value inside URLs too"},
 	{request: `^MCP find-traces-by-value`, what: `added \.body\.result\.content\[0\]\.text\.traces\[\d+\]\.outcome`, reason: "a trace is known by its request, and how that has ended"},
+	{request: `^POST /api/mcp tools/list`, what: `added \.body\.result\.tools\[get-customers\]`, reason: "a new tool"},
+	{request: `^GET /api/clew/customers `, what: `added \.body\.(attribute|query|total|customers\[.*\]\.(requests|filter))|changed \.body\.customers\[.*\]\.query`,
+		reason: "an incident and a service list their customers by one join, which counts requests"},
 	{request: `^GET /api/clew/instrumentation|^MCP check-instrumentation`, what: `added .*\.notices\[.*\]\.dismissals`, reason: "a notice says how to dismiss it"},
 }
 
 // unreleasedRoutes are the read routes that the previous release does not have.
-var unreleasedRoutes = []string{"GET /api/clew/earlier", "gRPC jaeger.api_v3.QueryService/GetTraces"}
+var unreleasedRoutes = []string{"GET /api/clew/earlier", "MCP get-customers", "gRPC jaeger.api_v3.QueryService/GetTraces"}
 
 // intendedDifference allows some differences between the recorded answers and those of this program.
 // Keep the patterns narrow: whatever they match is no longer checked.

@@ -241,6 +241,7 @@ func recordedRequests() []recordedRequest {
 		{"get-differences", `"q":"{ name = \"paid process\" }","selection":"{ status = error }",$JSONHOUR`}, {"get-service-graph", `"service":"billing",$JSONLATE`},
 		{"get-environments", "$JSONHOUR"},
 		{"get-llm-usage", "$JSONHOUR"},
+		{"get-customers", `"service":"payment",$JSONHOUR`},
 		{"get-past-findings", `"service":"none"`},
 		{"get-statements", `"name":"bank.example.com",$JSONLATE`},
 		{"check-instrumentation", `"service":"payment",$JSONHOUR`},

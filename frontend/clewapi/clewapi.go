@@ -41,6 +41,8 @@ type api struct {
 	record Record // may be nil
 	// joined is errorgroups.Request.Cache and breakdown.Request.Cache. It also has the directories of namespaces.
 	joined *cache.Cache
+	// objectives may be nil.
+	objectives Objectives
 }
 
 // endpoint handles a tenant's request. It returns a value that embeds answer and is encoded with
@@ -56,15 +58,15 @@ type Route struct {
 	Doc     apispec.Operation
 }
 
-// New returns the API over q, with more routes, and without stored findings.
+// New returns the API over q, with more routes, and without stored findings and SLOs.
 func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more ...Route) http.Handler {
-	return NewWithRecord(nil, cfg, q, o, more...)
+	return NewWithRecord(nil, nil, cfg, q, o, more...)
 }
 
-// NewWithRecord is New with stored findings.
-func NewWithRecord(record Record, cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more ...Route) http.Handler {
+// NewWithRecord is New with stored findings and SLOs.
+func NewWithRecord(record Record, objectives Objectives, cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more ...Route) http.Handler {
 	a := &api{cfg, frontend.New(cfg, o), frontend.InEnvironment(frontend.Instrument(q)), time.Now, record,
-		cache.New(int64(memory.Fit(errorgroups.CacheBytes)), nil)}
+		cache.New(int64(memory.Fit(errorgroups.CacheBytes)), nil), objectives}
 	if record != nil {
 		more = append(more, a.incidentRoutes()...)
 	}

@@ -46,35 +46,6 @@ func ofOneTenant(e endpoint) endpoint {
 	}
 }
 
-// customersAnswer lists the customers whom an incident has hit most often.
-type customersAnswer struct {
-	incidents.Customers
-	answer
-}
-
-var errNoIncident = &frontend.Error{Code: http.StatusNotFound, Msg: "no such incident: it has expired, was deleted, or is in a namespace that you may not see"}
-
-func (a *api) customers(r *http.Request, t tenant.ID) (answerer, error) {
-	id := strings.ToLower(strings.TrimSpace(r.URL.Query().Get("incident")))
-	if id == "" || t.Many() {
-		return nil, frontend.BadParam("incident", "give the id of an incident, and its tenant if the request has several")
-	}
-	keeper := a.record.keeper()
-	if keeper == nil {
-		return nil, errNoIncident
-	}
-	out := &customersAnswer{}
-	found, err := keeper.Customers(r.Context(), a.q, t, id, out.addCompleteness)
-	if err != nil {
-		return nil, err
-	}
-	if found == nil {
-		return nil, errNoIncident
-	}
-	out.Customers = *found
-	return out, nil
-}
-
 // incidents returns past findings.
 func (a *api) incidents(r *http.Request, t tenant.ID) (any, error) {
 	ctx, err := frontend.SelectEnvironment(r.Context(), r.URL.Query())

@@ -183,3 +183,25 @@ func TestPagesKeepTheNewestDay(t *testing.T) {
 		}
 	}
 }
+
+// scansFourDays has the budget to scan the spans of four days.
+type scansFourDays struct{ *querier.Querier }
+
+func (q scansFourDays) QueryMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	if time.Duration(r.End-r.Start) > 4*wholeDay {
+		return nil, &storage.RequestError{Field: "q", Reason: "would read too much", Offer: 4 * wholeDay}
+	}
+	return q.Querier.QueryMetrics(ctx, id, r)
+}
+
+func TestCustomersCoverTheRetentionAsFarAsItsCostAllows(t *testing.T) {
+	l, end := twoWeeks(t)
+	for days, q := range map[int]frontend.FullQuerier{14: l.Querier, 4: scansFourDays{l.Querier}} {
+		code, answer := askLong(shopAPIOver(t, q, nil), end, "/api/clew/customers", "service", "checkout", "attribute", "user")
+		isWhole := answer["shortened"] == nil && answer["incomplete"] == nil
+		start := float64(end.Add(-time.Duration(days) * wholeDay).UnixMilli())
+		if text := jsonOf(answer); code != http.StatusOK || strings.Count(text, `"requests":1440`) != days || isWhole != (days == 14) || answer["start"] != start {
+			t.Errorf("with a budget for %d days: %d %.2500s", days, code, text)
+		}
+	}
+}

@@ -21,7 +21,7 @@ func TestOneOutcomeOnAllPages(t *testing.T) {
 		call := answering(calling("agent", "models.example"), code)
 		call.Attributes["gen_ai.request.model"] = "m"
 		call.Status = spans.ErrorIf(code == 429)
-		l.chain(i, false, served("web", "/ask"), call)
+		l.chain(i, false, naming(served("web", "/ask"), "customer.id", "ann"), call)
 	}
 	l.Push("shop", true)
 	with429, with500 := spans.TraceID(1), spans.TraceID(9)
@@ -58,6 +58,9 @@ func TestOneOutcomeOnAllPages(t *testing.T) {
 		requests := askRoles[statements.Answer](l, "statements", "name", "models.example").Statements[0]
 		want("the requests to a dependency", requests.Now.Errors, c.failed)
 		want("the spans behind them", askRoles[spansAnswer](l, "spans", "dependency", "models.example", "dependencyKind", "external", "statement", requests.ID, "failed", "true").StoredSpans, c.failed)
+
+		customers := askRoles[customersAnswer](l, "customers", "service", "agent", "dependency", "models.example", "dependencyKind", "external")
+		want("the failures of a customer", *customers.Customers[0].Failures, c.failed)
 
 		perRequest := 0.0
 		for _, n := range askRoles[breakdown.Answer](l, "breakdown", "service", "web").Nodes {

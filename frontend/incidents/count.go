@@ -1,15 +1,11 @@
 package incidents
 
 import (
-	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/analysis/affected"
 	"github.com/clewtrace/clew/frontend/incidents/findings"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -126,37 +122,4 @@ func (k *Keeper) measure(ctx context.Context, d *detector, s *state, r *incident
 		counted.Findings = []*findings.Finding{f}
 	}
 	return counted, nil
-}
-
-// Customers are those whom an incident has hit most often.
-type Customers struct {
-	affected.List
-	// Start and End are the time of the incident. At most its last day was read.
-	Start int64 `json:"start"`
-	End   int64 `json:"end"`
-	// Count has the number of all customers in words. It may be higher than that of the incident, if that is a lower bound.
-	Count string `json:"count,omitempty"`
-}
-
-// Customers reads the worst customers of an incident from source, which is the querier for the user in the context.
-// Nothing stores their names. It returns nil if the user sees no such incident.
-func (k *Keeper) Customers(ctx context.Context, source frontend.Counter, id tenant.ID, incident string, onRead func(*storage.Completeness)) (*Customers, error) {
-	ctx = frontend.AllEnvironments(ctx) // the query of an incident names its own
-	h, err := k.List(ctx, source, id, &Query{ID: incident, Limit: 1})
-	if err != nil || len(h.Incidents) == 0 {
-		return nil, err
-	}
-	f := h.Incidents[0].Finding
-	out := &Customers{Customers: []affected.Customer{}, Start: f.Since, End: cmp.Or(f.Until, h.Incidents[0].Seen)}
-	s := f.Affected
-	if s == nil || !slices.Contains(k.pagingOf(id).Customers, s.Attribute) {
-		return out, nil
-	}
-	reader := affected.Reader{Source: source, Tenant: id, Start: time.UnixMilli(out.Start), End: time.UnixMilli(out.End), OnRead: onRead}
-	out.List, err = reader.Worst(ctx, s)
-	if err == nil && (s.AtLeast || s.Customers == 0) {
-		s, err = reader.Recount(ctx, s)
-	}
-	out.Count = s.Among(f.AffectedRequests()).Who()
-	return out, err
 }

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/affected"
 	"github.com/clewtrace/clew/frontend/incidents/findings"
@@ -47,6 +48,24 @@ func TestOngoingIncidentSaysIfItsCountIsCostly(t *testing.T) {
 	}
 }
 
+// customersOf lists the customers of an incident as the user of a context sees it, and has their number in words.
+func (s *shop) customersOf(ctx context.Context, t *testing.T, id string) ([]affected.Customer, string) {
+	h, err := s.List(ctx, s.o.Querier, tenant.Single, &Query{ID: id, Limit: 1})
+	if err != nil || len(h.Incidents) == 0 {
+		t.Fatal(h, err)
+	}
+	f := h.Incidents[0].Finding
+	if f.Affected == nil || f.Affected.Attribute == "" {
+		return nil, ""
+	}
+	reader := affected.Reader{Source: s.o.Querier, Tenant: tenant.Single, Start: time.UnixMilli(f.Since), End: time.UnixMilli(h.Incidents[0].Seen), OnRead: func(*storage.Completeness) {}}
+	list, err := reader.Hit(ctx, f.Affected, 100)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return list.Customers, f.Affected.Recounted(&list).Who()
+}
+
 func TestOnlyTheNumberOfCustomersIsStoredAndSent(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		s.limits.CustomerAttributes = []string{"customer.id"}
@@ -65,27 +84,20 @@ func TestOnlyTheNumberOfCustomersIsStoredAndSent(t *testing.T) {
 			t.Errorf("the alert says %v", alert.Annotations)
 		}
 
-		read := func(ctx context.Context) *Customers {
-			list, err := s.Customers(ctx, s.o.Querier, tenant.Single, incident.ID, func(*storage.Completeness) {})
-			if err != nil {
-				t.Fatal(err)
-			}
-			return list
-		}
 		// 120 requests have failed, which is 10 for three customers, and 9 for the others.
 		for _, ctx := range []context.Context{t.Context(), redact.NewContext(t.Context(), redact.Parse("web,s0,s1"))} {
-			list := read(ctx)
-			if len(list.Customers) != 10 || list.Customers[2].Traces != 10 || list.Customers[3].Traces != 9 {
+			list, _ := s.customersOf(ctx, t, incident.ID)
+			if len(list) != 13 || list[2].Requests != 10 || list[3].Requests != 9 {
 				t.Errorf("%+v", list)
 			}
 		}
 		for _, own := range []string{"s1", "s2"} {
-			if list := read(redact.NewContext(t.Context(), redact.Parse(own))); len(list.Customers) > 0 || list.Count != "" {
+			if list, who := s.customersOf(redact.NewContext(t.Context(), redact.Parse(own)), t, incident.ID); len(list) > 0 || who != "" {
 				t.Errorf("a user who sees only %s gets %+v", own, list)
 			}
 		}
 		s.empty()
-		if list := read(t.Context()); len(list.Customers) > 0 || list.Count != "13 customers" {
+		if list, who := s.customersOf(t.Context(), t, incident.ID); len(list) > 0 || who != "13 customers" {
 			t.Errorf("without spans: %+v", list)
 		}
 	})
@@ -101,11 +113,11 @@ func TestCustomersOfAnIncidentAreThoseOfItsEnvironment(t *testing.T) {
 		s.roundAt(26)
 		got := map[string]int{}
 		for _, i := range s.stored().Incidents {
-			list, err := s.Customers(t.Context(), s.o.Querier, tenant.Single, i.ID, func(*storage.Completeness) {})
-			if err != nil || len(list.Customers) != i.Finding.Affected.Customers {
-				t.Fatalf("%v: %+v for %+v", err, list, i.Finding.Affected)
+			list, _ := s.customersOf(t.Context(), t, i.ID)
+			if len(list) != i.Finding.Affected.Customers {
+				t.Fatalf("%+v for %+v", list, i.Finding.Affected)
 			}
-			got[i.Finding.Environment] = len(list.Customers)
+			got[i.Finding.Environment] = len(list)
 		}
 		if !maps.Equal(got, want) {
 			t.Errorf("%v, want %v", got, want)

@@ -49,7 +49,7 @@ var onCall = []tool{{
 	arguments:   []argument{{name: "service", description: "Only its callers and callees; all without it."}, {name: "depth", description: "So many steps away from the service; 1 without it."}, startArgument, endArgument, environmentArgument},
 	request:     own("graph", url.Values{"examine": {"true"}}),
 	shorten:     shortening{advice: "give service and a small depth", rank: ranks{"nodes": byHealth, "edges": byHealth}},
-}, statementsTool, {
+}, statementsTool, customersTool, {
 	name:        "compare-traces",
 	description: "Says how a trace differs from another, or from a typical one of its operation: calls that only one has, what took longer, which attributes differ.",
 	arguments: []argument{

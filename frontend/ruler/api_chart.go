@@ -52,13 +52,9 @@ type chartSeriesJSON struct {
 // Chart returns the values of the objective or alerting rule with a name, from start or as far back as its limits
 // allow. Rule files may repeat a name, so a query that is not empty selects the rule that has it.
 func (a *WebAPI) Chart(ctx context.Context, id tenant.ID, name, query string, start time.Time) (any, error) {
-	if id.Many() {
-		return nil, errManyTenants
-	}
-	_ = a.refreshStored(ctx, id) // another frontend may have saved the rule just now; Rules reports a failure
-	v, err := a.viewOf(ctx, id)
+	v, err := a.freshView(ctx, id)
 	if err != nil {
-		return nil, stored.Errorf(http.StatusServiceUnavailable, "cannot read the state of the alerts: %s", v.reason(err.Error()))
+		return nil, err
 	}
 	for _, o := range v.objectives() {
 		if o.Name == name && query == "" {

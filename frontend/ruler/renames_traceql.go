@@ -90,8 +90,21 @@ func testOfComparison(b *traceql.Binary) (_ nameTest, ok bool) {
 // QueryMetrics implements Querier. It looks up the operations of the query's time range, and adds the renamed ones to
 // the comparisons.
 func (q following) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
-	if len(comparisonsOf(req.Query)) == 0 || q.evaluator.ruler.renamesOf(id).IsEmpty() {
-		return q.source.QueryMetrics(ctx, id, req)
+	query, err := q.evaluator.withRenamed(ctx, id, req)
+	if err != nil {
+		return nil, err
+	}
+	if query != req.Query {
+		req = new(*req)
+		req.Query = query
+	}
+	return q.source.QueryMetrics(ctx, id, req)
+}
+
+// withRenamed returns the query of a request, or a copy that also selects its renamed operations.
+func (e *evaluator) withRenamed(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.Query, error) {
+	if len(comparisonsOf(req.Query)) == 0 || e.ruler.renamesOf(id).IsEmpty() {
+		return req.Query, nil
 	}
 	query, err := traceql.ParseSent(req.Query.String()) // a copy, since the query of a rule is shared
 	if err != nil {
@@ -102,13 +115,13 @@ func (q following) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.
 	lookup.From = rollups.OfNanos(req.Start - min(req.Start, req.Step))
 	lookup.To = rollups.OfNanos(req.End+req.Step) + 1
 	lookup.Step = uint32(lookup.To - lookup.From)
-	a, err := q.evaluator.querier.Rollups(ctx, id, &lookup)
+	a, err := e.querier.Rollups(ctx, id, &lookup)
 	if err != nil {
 		return nil, err
 	}
 	recordGap(ctx, describeGap(&a.Completeness))
 	for _, c := range comparisons {
-		f := q.evaluator.newFollower(ctx, id, []nameTest{c.nameTest}, nil)
+		f := e.newFollower(ctx, id, []nameTest{c.nameTest}, nil)
 		if c.excludes {
 			f.asked = selecting(testsOfRule(&rulefile.Rule{TraceQL: req.Query}))
 		}
@@ -119,9 +132,7 @@ func (q following) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.
 			return nil, err
 		}
 	}
-	followed := *req
-	followed.Query = query
-	return q.source.QueryMetrics(ctx, id, &followed)
+	return query, nil
 }
 
 // servicesOf returns the services to which a query ties all its comparisons, or nil.

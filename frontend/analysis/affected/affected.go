@@ -1,6 +1,6 @@
 // Package affected says whom an incident has hit: through which endpoints its requests came, and how many customers
-// sent them. The names of customers are personal data. A Summary has only their number, and Worst reads them from the
-// spans for one reader.
+// sent them. It also lists the customers of any other requests. Their names are personal data. A Summary has only their
+// number, and a Reader reads them from the spans for one user.
 package affected
 
 import (
@@ -95,15 +95,17 @@ func Of(sample []Request, isAll bool, attributes []string) *Summary {
 	}
 	s := &Summary{AllEndpoints: isAll, ExactShares: isAll && total == float64(len(sample))}
 	s.setEndpoints(weights, total)
-	// The attributes may be of different things, such as firms and their users, so their values must not be added up.
-	for i, n := range named {
-		if 2*n > slices.Max(named) {
-			s.Attribute = attributes[i]
-			s.AtLeast = n < len(sample)
-			break
-		}
+	if i := preferred(named); i >= 0 {
+		s.Attribute = attributes[i]
+		s.AtLeast = named[i] < len(sample)
 	}
 	return s
+}
+
+// preferred returns the index of the attribute that names customers, given how many requests have each, or -1. They may
+// be of different things, such as firms and their users, so their values must not be added up.
+func preferred(named []int) int {
+	return slices.IndexFunc(named, func(n int) bool { return 2*n > slices.Max(named) })
 }
 
 // setEndpoints keeps the heaviest of some endpoints, whose weights are parts of a total.

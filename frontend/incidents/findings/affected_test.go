@@ -26,10 +26,11 @@ func worldOfCustomers(t *testing.T) *world {
 func (w *world) worst(f *Finding) []affected.Customer {
 	w.t.Helper()
 	reader := affected.Reader{Source: w.querier, Tenant: tenant.Single, Start: time.UnixMilli(f.Since), End: now, OnRead: func(*storage.Completeness) {}}
-	list, err := reader.Worst(w.t.Context(), f.Affected)
+	list, err := reader.Hit(w.t.Context(), f.Affected, 1000)
 	if err != nil {
 		w.t.Fatal(err)
 	}
+	list.AddQueries()
 	return list.Customers
 }
 
@@ -60,18 +61,15 @@ func TestCustomersOfFailedRequests(t *testing.T) {
 	if strings.Contains(asJSON(f)+asJSON(f.Facts), "firm-") {
 		t.Errorf("the finding names a customer: %s", asJSON(f))
 	}
-	worst := w.worst(f)
-	for _, c := range worst {
+	for _, c := range w.worst(f) {
 		found, err := spans.Reader{Source: w.querier, Tenant: tenant.Single}.First(t.Context(), spans.Selection{Query: c.Query, Page: 100})
-		if err != nil || c.Traces != lost[c.Name] || len(found.Traces) != c.Traces {
+		if err != nil || int(c.Requests) != lost[c.Name] || len(found.Traces) != int(c.Traces) {
 			t.Fatalf("%+v has lost %d: %v", c, lost[c.Name], err)
 		}
 		delete(lost, c.Name)
 	}
-	for name, n := range lost {
-		if len(worst) != 10 || n > worst[9].Traces {
-			t.Fatalf("%s with %d is not among %+v", name, n, worst)
-		}
+	if len(lost) > 0 {
+		t.Errorf("the list lacks %v", lost)
 	}
 }
 

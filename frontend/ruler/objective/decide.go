@@ -76,19 +76,8 @@ func (q query) nearAndSlow(ctx context.Context, from, to rollups.Minute) (slow N
 
 // slowSpans reads spans, and counts the slow calls that take at most longest nanoseconds.
 func (q query) slowSpans(ctx context.Context, from, to rollups.Minute, longest uint64) (Number, error) {
-	text := func(s string) traceql.Value { return traceql.Value{Type: traceql.String, S: s} }
-	conditions := []string{
-		fmt.Sprintf("duration >= %dns && duration <= %dns", int64(q.FasterThan), min(longest, 1<<63-1)),
-	}
-	if q.SpanName != "" {
-		conditions = append(conditions, fmt.Sprintf("name = %s", text(q.SpanName)))
-	}
-	if q.Operation != "" {
-		conditions = append(conditions, fmt.Sprintf("span:operation = %s", text(q.Operation)))
-	}
-	if q.Kinds != 0 {
-		conditions = append(conditions, "(kind = "+strings.Join(q.Kinds.Names(), " || kind = ")+")")
-	}
+	slow := fmt.Sprintf("duration >= %dns && duration <= %dns", int64(q.FasterThan), min(longest, 1<<63-1))
+	conditions := append([]string{slow}, q.Conditions()...)
 	hint := ""
 	if q.weighted {
 		hint = " with (extrapolate=true)"

@@ -10,6 +10,7 @@ package objective
 import (
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -73,6 +74,20 @@ func (i *Indicator) Key() string {
 		key += fmt.Sprintf("%s%q", environmentSeparator, i.Environment)
 	}
 	return key
+}
+
+// Conditions returns the TraceQL conditions for the name, the operation and the kinds, as far as they are set.
+func (i *Indicator) Conditions() (conditions []string) {
+	if i.SpanName != "" {
+		conditions = append(conditions, "name = "+strconv.Quote(i.SpanName))
+	}
+	if i.Operation != "" {
+		conditions = append(conditions, "span:operation = "+strconv.Quote(i.Operation))
+	}
+	if i.Kinds != 0 {
+		conditions = append(conditions, "(kind = "+strings.Join(i.Kinds.Names(), " || kind = ")+")")
+	}
+	return conditions
 }
 
 // environmentSeparator occurs nowhere else in a key, because quoting escapes it.

@@ -122,7 +122,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The ten customers whom an incident has hit most often */
+        /**
+         * The customers of a service, an operation, an SLO or an incident
+         * @description Give one of `service`, `slo` and `incident`. With `service`, the default `role` is `request`. An SLO has its own environment, and by default its window. An incident has its own time.
+         */
         get: operations["listAffectedCustomers"];
         put?: never;
         post?: never;
@@ -938,14 +941,31 @@ export interface components {
     schemas: {
         /** @description `AffectedCustomer` is a value of the attribute that names customers. */
         AffectedCustomer: {
-            name: string;
-            /** @description `traces` counts its affected traces, and `query` is the TraceQL for them. */
-            query: string;
             /**
              * Format: int64
-             * @description `traces` counts its affected traces, and `query` is the TraceQL for them.
+             * @description `failures` counts the requests that have failed. An incident does not have it.
              */
-            traces: number;
+            failures?: number;
+            /** @description `filter` is the TraceQL that selects its spans. Join it to the list's query or failedQuery with `|`. */
+            filter: string;
+            name: string;
+            /**
+             * Format: double
+             * @description `p95` is the 95th percentile of their durations in seconds, within 1.1 %. Incidents and totals do not have it.
+             */
+            p95?: number;
+            /** @description `query` is the two joined. Only the first 1,000 customers of an incident have it. */
+            query?: string;
+            /**
+             * Format: int64
+             * @description `requests` of an incident are those that it has harmed.
+             */
+            requests: number;
+            /**
+             * Format: int64
+             * @description `traces` counts the stored traces of the requests. Only an incident has it.
+             */
+            traces?: number;
         };
         /** @description `AffectedEndpoint` is the first operation of some requests that has a route. */
         AffectedEndpoint: {
@@ -956,6 +976,29 @@ export interface components {
              * @description `share` is its part of the affected requests. An estimate has two decimals.
              */
             share: number;
+        };
+        /** @description `AffectedFigures` describe some requests. A sampled request counts by its weight. */
+        AffectedFigures: {
+            /**
+             * Format: int64
+             * @description `failures` counts the requests that have failed. An incident does not have it.
+             */
+            failures?: number;
+            /**
+             * Format: double
+             * @description `p95` is the 95th percentile of their durations in seconds, within 1.1 %. Incidents and totals do not have it.
+             */
+            p95?: number;
+            /**
+             * Format: int64
+             * @description `requests` of an incident are those that it has harmed.
+             */
+            requests: number;
+            /**
+             * Format: int64
+             * @description `traces` counts the stored traces of the requests. Only an incident has it.
+             */
+            traces?: number;
         };
         /** @description `AffectedSummary` says whom an incident has hit. It names no customer. */
         AffectedSummary: {
@@ -1395,30 +1438,56 @@ export interface components {
              */
             stored?: number;
         };
-        /** @description `CustomersResponse` lists the customers whom an incident has hit most often. */
+        /** @description `CustomersResponse` lists the customers of a service, an operation, an SLO or an incident. */
         CustomersResponse: {
-            /** @description `atLeast` is set if the customers may have more such traces, because spans are sampled or only a part was read. `approximate` is set if the larger numbers are estimates. */
+            /** @description `atLeast` is set if there may be more customers and traces, because spans are sampled or only a part was read. `approximate` is set if the larger numbers of an incident are estimates. */
             approximate?: boolean;
-            /** @description `atLeast` is set if the customers may have more such traces, because spans are sampled or only a part was read. `approximate` is set if the larger numbers are estimates. */
+            /** @description `atLeast` is set if there may be more customers and traces, because spans are sampled or only a part was read. `approximate` is set if the larger numbers of an incident are estimates. */
             atLeast?: boolean;
-            /** @description `count` has the number of all customers in words. It may be higher than that of the incident, if that is a lower bound. */
+            /** @description `attribute` is the span attribute whose values are the customers. It is absent if no request has a customer. */
+            attribute?: string;
+            /** @description `attributes` has those of limits.findings.customer_attributes that some requests have, unless they are an incident's. */
+            attributes?: string[];
+            /** @description `count` has the number of an incident's customers in words. It may be higher than that of the incident, if that is a lower bound, and than that of the list, if spans have expired. */
             count?: string;
-            /** @description `customers` has up to ten, the one with the most traces first. */
+            /** @description `customers` has the highest ranked first. `omitted` counts those that a limit has left out. */
             customers: components["schemas"]["AffectedCustomer"][];
             /**
              * Format: int64
-             * @description `start` and `end` are the time of the incident. At most its last day was read.
+             * @description `start` and `end` are the time that was counted.
              */
             end: number;
+            /**
+             * Format: int64
+             * @description `estimatedFrom` is the number of stored requests behind the numbers. It is set only if some were sampled.
+             */
+            estimatedFrom?: number;
+            /** @description `query` is the TraceQL for the spans that were counted, and `failedQuery` for those that have failed. */
+            failedQuery?: string;
             /** @description `incomplete` says what is missing from the response, or that it is an estimate, in clauses that are separated by semicolons. */
             incomplete?: string;
             /** @description `lacks` has the same as `incomplete`, with a kind for each entry. */
             lacks?: components["schemas"]["FindingsLack"][];
             /**
              * Format: int64
-             * @description `start` and `end` are the time of the incident. At most its last day was read.
+             * @description `customers` has the highest ranked first. `omitted` counts those that a limit has left out.
+             */
+            omitted?: number;
+            /** @description `query` is the TraceQL for the spans that were counted, and `failedQuery` for those that have failed. */
+            query?: string;
+            /** @description `shortened` is set if the time exceeds a limit or costs too much, so only its most recent part is covered. */
+            shortened?: boolean;
+            /**
+             * Format: int64
+             * @description `start` and `end` are the time that was counted.
              */
             start: number;
+            /** @description `total` has all requests, also those of omitted customers and those without any. A request whose attribute lists several customers counts once here, and for each of them. */
+            total: components["schemas"]["AffectedFigures"];
+            /** @description `truncated` is set if there was no time to count all customers. Any may then be missing, beyond `omitted`. */
+            truncated?: boolean;
+            /** @description `unnamed` has the requests without a customer, if there are any. */
+            unnamed?: components["schemas"]["AffectedCustomer"];
         };
         /**
          * @description `DeletionKind` is how a deletion selects its traces.
@@ -4806,6 +4875,7 @@ export interface components {
 }
 export type AffectedCustomer = components['schemas']['AffectedCustomer'];
 export type AffectedEndpoint = components['schemas']['AffectedEndpoint'];
+export type AffectedFigures = components['schemas']['AffectedFigures'];
 export type AffectedSummary = components['schemas']['AffectedSummary'];
 export type ArchiveEntry = components['schemas']['ArchiveEntry'];
 export type ArchiveRequest = components['schemas']['ArchiveRequest'];
@@ -5501,11 +5571,47 @@ export interface operations {
     };
     listAffectedCustomers: {
         parameters: {
-            query: {
-                /** @description The `id` of an incident. */
-                incident: string;
+            query?: {
+                /** @description Selects one service, with its sidecars. The name of a sidecar selects its service. */
+                service?: string;
+                /** @description Selects one of several services of the same name, by its `service.namespace`. An empty value selects the one without a namespace. Without the parameter, all count together. */
+                serviceNamespace?: string;
+                /** @description Selects the spans of `service` that have this role. */
+                role?: "request" | "probe" | "wait" | "repeat" | "none";
+                /** @description Selects one operation. */
+                operation?: string;
+                /** @description Selects one kind of span. */
+                kind?: "server" | "client" | "producer" | "consumer" | "internal" | "unspecified";
+                /** @description The same as `role=request`. Without `service`, it selects the server and consumer spans that are no probes. */
+                incoming?: boolean;
+                /** @description Selects the spans that call this node of the service graph. It needs `dependencyKind`. */
+                dependency?: string;
+                /** @description The kind of that node. */
+                dependencyKind?: "database" | "cache" | "queue" | "external";
                 /** @description Selects one of the tenants of a query over several. */
                 tenant?: string;
+                /** @description Selects the spans that count with this outcome. */
+                outcome?: "ok" | "failed" | "refused" | "cancelled";
+                /** @description Is short for `outcome=failed`. */
+                failed?: boolean;
+                /** @description The name of an SLO. */
+                slo?: string;
+                /** @description The `id` of an incident. */
+                incident?: string;
+                /** @description With a queue as `dependency`, selects the spans that consume its messages, or also those that send them. */
+                side?: "consumers" | "both";
+                /** @description The span attribute that names customers, by default one of `limits.findings.customer_attributes`. An incident has its own. */
+                attribute?: string;
+                /** @description The figure whose largest values come first. An incident is sorted by its traces. */
+                sort?: "requests" | "failures" | "p95";
+                /** @description The number of customers. */
+                limit?: number;
+                /** @description `false` leaves out the `query` of each customer of an incident. */
+                queries?: boolean;
+                /** @description The start of the time range, by default an hour before `end`. */
+                start?: components["schemas"]["Time"];
+                /** @description The end of the time range, by default now. */
+                end?: components["schemas"]["Time"];
                 /** @description Selects one environment. `<none>` selects the spans that have none. */
                 environment?: string;
             };
@@ -5532,7 +5638,7 @@ export interface operations {
                     "application/json": components["schemas"]["CustomersResponse"];
                 };
             };
-            /** @description The user sees no such incident. */
+            /** @description The user sees no such incident or SLO. */
             404: {
                 headers: {
                     "Clew-Shorter-Range": components["headers"]["Clew-Shorter-Range"];
