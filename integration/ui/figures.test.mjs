@@ -227,11 +227,35 @@ async function breakdown(range) {
   }
 }
 
+/** Holds the list of customers against some requests. */
+async function assertCustomers(requests) {
+  const named = Object.fromEntries([...sent.values()].filter((s) => s.tags['customer.id']).map((s) => [s.trace, s.tags['customer.id']]));
+  const truth = groups(requests, (s) => named[s.trace] ?? 'Without a customer');
+  if (!requests.some((s) => named[s.trace])) return assert.equal(await page.locator('.customers table').count(), 0);
+  const rows = await tableOf(page.locator('.customers table'));
+  assertSameKeys(rows, { ...truth, 'All requests': requests });
+  for (const [name, row] of Object.entries(rows)) {
+    const spans = truth[name] ?? requests;
+    assert.deepEqual([row.Requests, row.Errors].map((cell) => parseInt(cell, 10)), [count(spans), count(having('failed', spans))], name);
+    if (truth[name]) assertDuration(row.p95, percentile(spans, 95), `p95 of ${name}`, 0.011);
+  }
+  assertMarked(await textOf(page.locator('.customers .panel-head')), requests);
+}
+
+async function customers(range) {
+  for (const subject of [{ name: 'web' }, { name: 'pay', operation: 'POST /charge' }]) {
+    const requests = requestsIn(rounded(range)).filter((s) => s.service === subject.name);
+    if (requests.length === 0) continue;
+    await open('/service', { ...range.query, ...subject, tab: 'customers' }, '.customers');
+    await assertCustomers(requests);
+  }
+}
+
 // These answers stay in Clew's caches, and the later spans must change them.
-test('Services and Explore, before the late spans', async () => {
+test('Services, Explore and Customers, before the late spans', async () => {
   await send(pushes[0]);
   await flush();
-  for (const check of [services, exploreSpans]) await check(ranges[1]);
+  for (const check of [services, exploreSpans, customers]) await check(ranges[1]);
 });
 
 test('late spans reach a second block, and fresh ones stay live', async () => {
@@ -247,9 +271,10 @@ for (const range of ranges) {
   test(`Traces: ${range.name}`, () => traces(range));
   test(`Errors: ${range.name}`, () => errors(range));
   test(`Breakdown: ${range.name}`, () => breakdown(range));
+  test(`Customers: ${range.name}`, () => customers(range));
 }
 
-test('an SLO: each of its windows, and its error budget', async () => {
+test('an SLO: each of its windows, its error budget and its customers', async () => {
   const [target, fasterThan] = [0.5, 333];
   const rule = { name: 'Shop', requests: true, objective: { service: 'web', target, fasterThan: `${fasterThan}ms`, window: '7d' } };
   const created = Date.now();
@@ -291,4 +316,8 @@ test('an SLO: each of its windows, and its error budget', async () => {
   const left = 1 - bad / calls / (1 - target);
   if (left > 0) assertShare(await fact('Error budget'), left, 'error budget');
   else assert.match(await fact('Error budget'), /^used up/);
+
+  await page.getByRole('button', { name: 'Show customers' }).click();
+  await settled(page, '.customers table');
+  await assertCustomers(requestsOf(7 * day));
 });

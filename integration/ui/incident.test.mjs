@@ -1,6 +1,6 @@
 // The list of incidents and the page of an incident, behind the gateway.
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, before, test } from 'node:test';
@@ -220,14 +220,18 @@ test('the address alone gives the numbers and the exception, also as Markdown', 
   if (process.env.PICTURES) writeFileSync(`${process.env.PICTURES}/incident.md`, markdown);
 });
 
-test('the most affected customers lead to their failed traces', async () => {
-  const { customers, count } = await api(`customers?incident=${outage.incidentId}`);
-  assert.equal(customers.length, 10);
+test('all affected customers are listed, lead to their failed traces, and download as CSV', async () => {
+  const { customers, count, omitted } = await api(`customers?incident=${outage.incidentId}`);
+  assert.ok(customers.length > 10 && !omitted);
   await panel('Summary').getByText(/requests failed .*for .*(customers|users)/).waitFor();
-  await panel('Most affected').getByText(count).waitFor();
+  await panel('Customers').getByText(count).waitFor();
+  const names = panel('Customers').locator('tbody').getByRole('link');
+  await until('all customers are listed', async () => await names.count() === customers.length);
   await inspect('customers');
-  await panel('Most affected').getByRole('listitem').filter({ hasText: customers[9].name }).last().getByRole('link').click();
-  await until('the traces are listed', async () => await page.locator('a.trace-row').count() === customers[9].traces);
+  const [file] = await Promise.all([page.waitForEvent('download'), button('Download CSV').click()]);
+  assert.deepEqual(readFileSync(await file.path(), 'utf8').split('\r\n').slice(1, 1 + customers.length), customers.map((c) => `"=""${c.name}""",${c.requests}`));
+  await names.last().click();
+  await until('the traces are listed', async () => await page.locator('a.trace-row').count() === customers.at(-1).traces);
   assert.equal((await api('customers?incident=none')).status, 404);
   await page.goBack();
 });

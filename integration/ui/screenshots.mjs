@@ -42,7 +42,7 @@ try {
     const release = await target(page.locator('.finding', { hasText: 'fails the check' }).locator('h2 a'));
     await visit(await target(slowdown.locator('h2 a')), '.next-steps a');
     const [different, compare] = await Promise.all(['Compare attributes', 'Compare with a typical trace'].map((name) => target(page.getByRole('link', { name }))));
-    await visit(release, '.incident-customers li', 'incident');
+    await visit(release, '.customers tbody tr', 'incident');
     await visit(different, '.different-list li', 'explore');
     await visit(compare, '.compare-rows', 'compare');
     await visit(dependency, '.statements', 'dependency');

@@ -112,6 +112,8 @@ function drawRequest(dice, now, n, { at, wait }) {
     traceState: thresholds[weight] && `ot=th:${thresholds[weight]}`,
     tags: { 'http.request.method': span.name.split(' ')[0], 'http.response.status_code': fate[i].code, user },
   }));
+  // One span of the three names the customer, or none.
+  if (n % 4 < chain.length) chain[n % 4].tags['customer.id'] = `firm-${n % 7}`;
   // No span may start in the future.
   const begun = chain[2].at < now ? chain : chain.slice(0, 1);
   return begun.map((span, i) => Object.assign(span, { parent: begun[i - 1], child: begun[i + 1] }));

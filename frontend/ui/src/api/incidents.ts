@@ -1,6 +1,5 @@
 import type { History, Review } from '../model/answers';
 import { withOneStart } from '../model/incidents';
-import type * as api from '../model/schema';
 import { getJSON, sendJSON, type Answer } from './http';
 
 export async function getIncidents(params: Record<string, string>, signal: AbortSignal): Promise<Answer<History>> {
@@ -8,9 +7,6 @@ export async function getIncidents(params: Record<string, string>, signal: Abort
   got.value.incidents = got.value.incidents.map(withOneStart);
   return got;
 }
-
-export const getCustomers = (params: Record<string, string>, signal: AbortSignal): Promise<Answer<api.CustomersResponse>> =>
-  getJSON<api.CustomersResponse>('api/clew/customers', params, signal);
 
 /** Sets the review of an incident. null removes it. */
 export function setReview(id: string, status: Review['status'] | null): Promise<unknown> {

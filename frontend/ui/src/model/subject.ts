@@ -24,7 +24,7 @@ export interface DependencySubject {
 
 export type Subject = ServiceSubject | DependencySubject;
 
-export const tabs = ['overview', 'breakdown', 'errors', 'traces', 'alerts'] as const;
+export const tabs = ['overview', 'breakdown', 'errors', 'traces', 'customers', 'alerts'] as const;
 export type Tab = (typeof tabs)[number];
 
 /** A path of the app, with its URL parameters. */

@@ -1,16 +1,9 @@
-import { getRuleFiles, type RuleFile } from '../../api/alerts';
+import { getRuleFiles } from '../../api/alerts';
 import { useAnswer } from '../../api/use-answer';
 import { Answered } from '../../components/answered';
+import { download } from '../../components/download';
 import { Icon } from '../../components/icon';
 import { Dialog } from './dialog';
-
-function download({ name, text }: RuleFile): void {
-  const a = document.createElement('a');
-  a.href = URL.createObjectURL(new Blob([text], { type: 'application/octet-stream' }));
-  a.download = name;
-  a.click();
-  setTimeout(() => URL.revokeObjectURL(a.href), 60_000);
-}
 
 /** Offers all rules and objectives as rule files. */
 export function Export({ close }: { close: () => void }) {
@@ -21,7 +14,7 @@ export function Export({ close }: { close: () => void }) {
       <Answered of={got} what="the files">
         {({ files }) => (
           <ul class="rule-files">
-            {files.map((f) => <li key={f.name}><button type="button" class="button" onClick={() => download(f)}><Icon name="download" /><bdi>{f.name}</bdi></button></li>)}
+            {files.map((f) => <li key={f.name}><button type="button" class="button" onClick={() => download(f.name, 'application/octet-stream', f.text)}><Icon name="download" /><bdi>{f.name}</bdi></button></li>)}
           </ul>
         )}
       </Answered>

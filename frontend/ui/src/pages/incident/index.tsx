@@ -27,7 +27,7 @@ import { incidentTone, withNames } from '../../model/findings';
 import { endOf } from '../../model/incidents';
 import { incidentConditions } from '../../model/mutes';
 import { MuteButton } from '../alerts/mute';
-import { Customers } from './customers';
+import { IncidentCustomers } from './customers';
 import { Difference, useDifference } from './difference';
 import { caveatsOf, factsOf, quotesOf, scopeOf, type Fact } from './facts';
 import { markdownOf, openParam } from './markdown';
@@ -150,7 +150,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
             {facts.map((fact) => <div key={fact.name}><dt class="quiet">{fact.name}</dt><dd>{door(fact)}</dd></div>)}
           </dl>
         </section>
-        {f.affected?.attribute && <Customers of={i} />}
+        {f.affected?.attribute && <IncidentCustomers of={i} />}
       </div>
       <Difference of={difference} />
     </>

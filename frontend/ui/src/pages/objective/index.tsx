@@ -20,6 +20,7 @@ import { Receivers } from '../alerts/receivers';
 import { Episodes, State } from '../alerts/row';
 import { useRules } from '../alerts/rule-lists';
 import { hidingFailures, Instrumentation } from '../service/instrumentation';
+import { ObjectiveCustomers } from './customers';
 import { subjectOf, Windows } from './windows';
 
 /** The page of the objective that the URL names. It covers the objective's own window, whatever the time range. */
@@ -89,6 +90,7 @@ function Details({ rule, of: o, mayEdit }: { rule: Rule; of: Objective; mayEdit:
         </section>
       )}
       <Windows of={o} />
+      <ObjectiveCustomers of={o} />
     </div>
   );
 }

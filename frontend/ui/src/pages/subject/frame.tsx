@@ -22,12 +22,13 @@ import '../../styles/subject.css';
 
 type OtherTab = Exclude<Tab, 'overview'>;
 
-const labels: Record<Tab, string> = { overview: 'Overview', breakdown: 'Breakdown', errors: 'Errors', traces: 'Traces', alerts: 'Alerts' };
+const labels: Record<Tab, string> = { overview: 'Overview', breakdown: 'Breakdown', errors: 'Errors', traces: 'Traces', customers: 'Customers', alerts: 'Alerts' };
 
 const loaders: Record<OtherTab, () => Promise<ComponentType<Required<TabProps>>>> = {
   breakdown: async () => (await import('../breakdown')).BreakdownTab,
   errors: async () => (await import('../errors')).ErrorsTab,
   traces: async () => (await import('./traces')).TracesTab,
+  customers: async () => (await import('./customers')).CustomersTab,
   alerts: async () => (await import('../alerts/subject-alerts')).SubjectAlerts,
 };
 
@@ -50,7 +51,9 @@ interface Props {
 
 /** The page of a service, an operation or a dependency. */
 export function SubjectFrame({ subject, resolved, head, counted, incidents, links, children }: Props) {
-  const tab = readTab(useLocation().query);
+  const own = tabs.filter((t) => t !== 'customers' || subject.of === 'service');
+  const asked = readTab(useLocation().query);
+  const tab = own.includes(asked) ? asked : 'overview';
   useTitle(tab === 'overview' ? subjectLabel(subject) : `${labels[tab]} · ${subjectLabel(subject)}`);
   const otherTab = (other: OtherTab) => {
     if (isFolded(subject)) return <p class="panel nothing">No query selects the rare names that are counted together as {otherOperations}.</p>;
@@ -65,7 +68,7 @@ export function SubjectFrame({ subject, resolved, head, counted, incidents, link
         <nav class="page-links" aria-label="Other pages">{links}</nav>
       </header>
       <nav class="tabs subject-tabs" aria-label="Views">
-        {tabs.map((t) => <a key={t} href={subjectHref(subject, t)} aria-current={t === tab ? 'page' : undefined}>{labels[t]}</a>)}
+        {own.map((t) => <a key={t} href={subjectHref(subject, t)} aria-current={t === tab ? 'page' : undefined}>{labels[t]}</a>)}
       </nav>
       {tab !== 'alerts' && <EnvironmentNote incidents={incidents} />}
       {tab === 'overview' ? children : otherTab(tab)}

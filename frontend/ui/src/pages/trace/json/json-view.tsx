@@ -2,6 +2,7 @@ import { useMemo } from 'preact/hooks';
 import { getJaegerTrace } from '../../../api/trace';
 import { useAnswer } from '../../../api/use-answer';
 import { CopyButton } from '../../../components/copy-button';
+import { download } from '../../../components/download';
 import { Icon } from '../../../components/icon';
 import { Loading, Message } from '../../../components/message';
 import { VirtualList } from '../../../components/virtual-list';
@@ -36,14 +37,7 @@ const lineHeight = 18;
 function Document({ id, form, onForm, text, noted }: { id: string; form: Form; onForm?: (f: Form) => void; text: string; noted: Noted }) {
   const doc = useMemo(() => traceDocument(text, form, noted), [text, form, noted]);
   const lines = useMemo(() => doc.split('\n'), [doc]);
-  const save = (): void => {
-    const url = URL.createObjectURL(new Blob([doc], { type: 'application/json' }));
-    const a = document.createElement('a');
-    a.href = url;
-    a.download = `trace-${id}.${form}.json`;
-    a.click();
-    setTimeout(() => URL.revokeObjectURL(url), 1000);
-  };
+  const save = (): void => download(`trace-${id}.${form}.json`, 'application/json', doc);
   return (
     <>
       <div class="json-bar">

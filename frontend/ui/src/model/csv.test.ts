@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { csvOf } from './csv';
+
+/** Returns the text of a file's only field, by RFC 4180. */
+const fieldOf = (file: string): string | undefined => /^\ufeff"((?:[^"]|"")*)"\r\n$/.exec(file)?.[1].replaceAll('""', '"');
+
+test('what a spreadsheet would run or convert is a formula that has only that text', () => {
+  for (const name of [
+    '=1+1', '+49 30 1234', '-5', '@SUM(A1)', ' =1', '=cmd|"/c calc"!A1', '"&A1&"', '＝1', '007', '12345678901234567890', '1e5', '1,5', '50%', '$5', '(5)',
+    '2027-01-09', '1/2', '12:30', 'MAR-1', 'Sep 2', 'März 3', 'true', 'FALSE', '#N/A', "'quoted", '',
+  ]) {
+    assert.equal(/^="((?:[^"]|"")*)"$/.exec(fieldOf(csvOf([[name]])) ?? '')?.[1].replaceAll('""', '"'), name);
+  }
+});
+
+test('words stay as they are', () => {
+  for (const name of ['acme', 'Müller, Söhne; "AG"', '北京', 'خدمة', 'two\nlines', 'line 1\r\n=2', `a${'1'.repeat(300)}`]) assert.equal(fieldOf(csvOf([[name]])), name);
+});
+
+test('what no formula can hold begins with an apostrophe', () => {
+  for (const name of ['=1+\n1', '\t=1', '\r=1', '1'.repeat(256)]) assert.equal(fieldOf(csvOf([[name]])), `'${name}`);
+});
+
+test('numbers stay numbers', () => {
+  assert.equal(csvOf([['name', 'requests'], ['acme', 1200, undefined, 0.25]]), '\ufeff"name","requests"\r\n"acme",1200,,0.25\r\n');
+});
