@@ -38,7 +38,7 @@ func (h *hangCheck) isIdle(ctx context.Context, loss *podLoss) (bool, error) {
 	if is, err := h.lacksSteps(ctx, own, around); is || err != nil {
 		return is, err
 	}
-	left, err := h.sample(ctx, h.requestsOf(service, ""), h.whole().within(), sampledTraces, loss.left*h.whole().length()/weight)
+	left, err := h.sample(ctx, h.requestsOf(service, "!("+traffic.Or(pods...)+")"), h.whole().within(), sampledTraces, loss.left*h.whole().length()/weight)
 	customers := h.sharesIn(ctx, own, around)
 	// No caller shows that requests still come to a pod of the entry. Many customers do not finish at once.
 	isUnsure := loss.Service == h.node() && !loss.isFrozen && len(customers) < minHanging
@@ -97,7 +97,7 @@ func (h *hangCheck) lacksSteps(ctx context.Context, sample []traceql.TraceMatch,
 	return float64(withStep) > tally.Bulk*float64(len(sample)), err
 }
 
-// hasLostClient reports whether one client had the bulk of some requests, and has hardly any of those that are left.
+// hasLostClient reports whether one client had the bulk of some requests, and has hardly any of those in the other pods.
 func hasLostClient(before, left map[customer]float64) bool {
 	for c, share := range before {
 		if share >= tally.Bulk && left[c] < tally.RareShare {
