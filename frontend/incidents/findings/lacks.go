@@ -50,7 +50,7 @@ const (
 	LackStalled LackKind = "stalled"
 	// LackReviews is for reviews that could not be read.
 	LackReviews LackKind = "reviews"
-	// LackOther is for what an earlier release has stored without a kind, if its text is not known.
+	// LackOther is for what an earlier release has stored without a kind.
 	LackOther LackKind = "other"
 )
 
