@@ -27,7 +27,9 @@ func withUnnamed(condition traceql.FieldExpr) traceql.FieldExpr {
 	case *traceql.Unary:
 		e.X = withUnnamed(e.X)
 	case *traceql.Binary:
-		if service := comparedWithUnknown(e); service != nil {
+		if comparesWithUnknown(e) {
+			// Without a scope, an attribute of the span would stand in for the name of its service.
+			service := &traceql.Field{Scope: traceql.ScopeResource, Name: "service.name"}
 			empty := &traceql.Literal{Value: traceql.Value{Type: traceql.String}}
 			unnamed := &traceql.Unary{Op: traceql.OpNot, X: &traceql.Binary{Op: traceql.OpNotEqual, L: service, R: empty}}
 			return &traceql.Binary{Op: traceql.OpOr, L: e, R: unnamed}
@@ -37,19 +39,19 @@ func withUnnamed(condition traceql.FieldExpr) traceql.FieldExpr {
 	return condition
 }
 
-// comparedWithUnknown returns the field if e says that the span's service equals trace.UnknownService, and otherwise
-// nil. The service of the parent does not count, because every root span lacks it too.
-func comparedWithUnknown(e *traceql.Binary) *traceql.Field {
+// comparesWithUnknown reports whether e says that the span's service equals trace.UnknownService. The service of the
+// parent does not count, because every root span lacks it too.
+func comparesWithUnknown(e *traceql.Binary) bool {
 	if e.Op != traceql.OpEqual {
-		return nil
+		return false
 	}
 	for _, sides := range [...][2]traceql.FieldExpr{{e.L, e.R}, {e.R, e.L}} {
 		f, isField := sides[0].(*traceql.Field)
 		l, isLiteral := sides[1].(*traceql.Literal)
 		isService := isField && !f.Parent && f.Name == "service.name" && (f.Scope == traceql.ScopeResource || f.Scope == traceql.ScopeNone)
 		if isService && isLiteral && l.Value.Type == traceql.String && l.Value.S == trace.UnknownService {
-			return f
+			return true
 		}
 	}
-	return nil
+	return false
 }
