@@ -164,8 +164,6 @@ func (a *Alert) normalize() error {
 		return invalid("threshold: want a number")
 	case !slices.Contains([]string{"", "ratio", "seconds", "rate"}, a.Unit):
 		return invalid("unit: %.20q: want ratio, seconds or rate, or leave it out", a.Unit)
-	case a.Unit == "ratio" && a.Holds(0) == a.Holds(1):
-		return invalid("threshold: a ratio is from 0 to 1, so %s %v holds always or never: write 5 %% as 0.05, or leave out the unit", a.Op, *a.Threshold)
 	}
 	return cmp.Or(wholeMinutes("for", &a.For), wholeMinutes("window", &a.Window))
 }

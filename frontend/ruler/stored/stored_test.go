@@ -82,21 +82,18 @@ func TestMistakesAreNamed(t *testing.T) {
 		`{"name": "a", "labels": {"a-b": "c"}}`:       `labels: "a-b": a name starts`,
 		`{"name": "a", "labels": {"alertname": "c"}}`: "always the name",
 		`{"name": "a", "environment": "<other>", "objective": {"service": "s", "target": 0.9}}`: "is not one environment",
-		alert(`"op": ">="`):                                                           "op: ",
-		alert(`"threshold": null`):                                                    "threshold: want a number",
-		alert(`"unit": "ratio", "threshold": 5`):                                      "> 5 holds always or never",
-		alert(`"unit": "ratio", "threshold": -1`):                                     "> -1 holds always or never",
-		alert(`"unit": "ratio", "op": "<", "threshold": 0`):                           "< 0 holds always or never",
-		alert(`"for": "90s"`):                                                         "for: \"90s\": want whole minutes",
-		alert(`"for": "2d"`):                                                          "up to 1d",
-		alert(`"window": "5m"`):                                                       "only TraceQL",
-		alert(`"query": "sum("`):                                                      "query: PromQL: ",
-		alert(`"query": "a[5m]"`):                                                     "query: gives a range vector",
-		alert(`"query": "{ status = error }"`):                                        "query: this TraceQL finds traces",
-		alert(`"query": "` + strings.Repeat("(", 4000) + `a"`):                        "more than 2000 operators",
-		alert(`"query": "` + strings.Repeat("a", MaxQuery+1) + `"`):                   "1 to 8192 characters",
-		`{"name": "a", "objective": {"service": "s", "target": 99.9}}`:                "such as 0.999",
-		`{"name": "a", "objective": {"target": 0.9}}`:                                 "has no service",
+		alert(`"op": ">="`):                                            "op: ",
+		alert(`"threshold": null`):                                     "threshold: want a number",
+		alert(`"for": "90s"`):                                          "for: \"90s\": want whole minutes",
+		alert(`"for": "2d"`):                                           "up to 1d",
+		alert(`"window": "5m"`):                                        "only TraceQL",
+		alert(`"query": "sum("`):                                       "query: PromQL: ",
+		alert(`"query": "a[5m]"`):                                      "query: gives a range vector",
+		alert(`"query": "{ status = error }"`):                         "query: this TraceQL finds traces",
+		alert(`"query": "` + strings.Repeat("(", 4000) + `a"`):         "more than 2000 operators",
+		alert(`"query": "` + strings.Repeat("a", MaxQuery+1) + `"`):    "1 to 8192 characters",
+		`{"name": "a", "objective": {"service": "s", "target": 99.9}}`: "such as 0.999",
+		`{"name": "a", "objective": {"target": 0.9}}`:                  "has no service",
 		`{"name": "a", "objective": {"service": "s", "target": 0.9, "window": "1y"}}`: "window: ",
 	} {
 		var r Rule
@@ -108,9 +105,11 @@ func TestMistakesAreNamed(t *testing.T) {
 			t.Errorf("%.100s: got %v, want %s", body, err, want)
 		}
 	}
-	kept := &Rule{Name: "a", Alert: &Alert{Query: "a", Op: ">", Threshold: new(5.0), Unit: "ratio"}}
-	if _, err := kept.Parse(rulefile.Defaults{}); err != nil {
-		t.Errorf("a stored rule that can no longer be saved must still load: %v", err)
+	// A budget can be overspent, and traffic can double.
+	for op, threshold := range map[string]float64{"<": 0, ">": 2} {
+		if _, err := parsed(&Rule{Name: "a", Alert: &Alert{Query: "a", Op: op, Threshold: &threshold, Unit: "ratio"}}); err != nil {
+			t.Errorf("a ratio %s %v: %v", op, threshold, err)
+		}
 	}
 	spaced := &Alert{Query: "{} | rate()", Op: " < ", Threshold: new(1.0), For: " 60 M", Window: "300s"}
 	if _, err := parsed(&Rule{Name: "a", Alert: spaced}); err != nil || spaced.For != "1h" || spaced.Window != "5m" {

@@ -81,7 +81,7 @@ export function parseThreshold(unit: Unit, text: string): number | null {
 
 export type Mistakes = Partial<Record<keyof Draft, string>>;
 
-/** Says what is wrong with a threshold, as parseThreshold has read it. The server refuses the same. */
+/** Says what is wrong with a threshold, as parseThreshold has read it. */
 export function thresholdMistake(unit: Unit, op: Draft['op'], threshold: number | null): string | undefined {
   if (threshold === null) return 'Enter a number such as 2.5 or 1000.';
   if (unit !== 'ratio') return undefined;
