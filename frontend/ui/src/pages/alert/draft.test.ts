@@ -41,7 +41,7 @@ test('a rule that is opened and saved stays the same', () => {
 test('names stay text in URLs and queries', () => {
   const name = 'a"} or b|c\\\n';
   const subjects: Subject[] = [
-    { of: 'service', service: { name, serviceNamespace: '' }, operation: name, kind: '"', role: 'probe' }, { of: 'dependency', name, kind: 'queue' }, { of: 'models', model: name, service: undefined },
+    { of: 'service', service: { name, serviceNamespace: '' }, operation: name, kind: '"', role: 'probe' }, { of: 'dependency', name, kind: 'queue' }, { of: 'models', model: name, service: name },
   ];
   for (const s of subjects) {
     assert.deepEqual(readSubject(new URLSearchParams(subjectParams(s))), s);

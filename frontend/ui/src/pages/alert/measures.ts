@@ -101,8 +101,11 @@ function ofDependency({ name, kind, connections }: Subject & { of: 'dependency' 
   ];
 }
 
-function ofModels({ model, service }: Subject & { of: 'models' }): Measure[] {
-  const sum = (name: string, w: string, fn?: string): string => rate(`traces_llm_${name}_total`, equal({ model, service }), w, fn);
+/** The Models page counts all spellings of a model together, but the label has the case of each span. Stored rules may
+ * have oneSpelling. */
+export function ofModels({ model, service }: Subject & { of: 'models' }, oneSpelling = false): Measure[] {
+  const ofModel = !model || oneSpelling ? equal({ model }) : [`model=~${quote(`(?i)${model.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')}`)}`];
+  const sum = (name: string, w: string, fn?: string): string => rate(`traces_llm_${name}_total`, [...ofModel, ...equal({ service })], w, fn);
   return [
     { key: 'rate', title: 'Calls per second', unit: 'rate', op: '>', threshold: 10, query: (w) => sum('calls', w) },
     { key: 'errors', title: 'Error ratio', unit: 'ratio', op: '>', threshold: 0.05, query: (w) => `(${sum('calls_failed', w)} or vector(0)) / ${sum('calls', w)}` },

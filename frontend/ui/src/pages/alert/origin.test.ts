@@ -42,6 +42,11 @@ test('a rule on requests names the span kinds of a server, and one on probes sel
   assert.match(probes.alert?.query ?? '', /\{ \.probe \}/);
 });
 
+test('an alert on a model counts all its spellings, as the Models page does', () => {
+  const [calls] = measuresOf({ of: 'models', model: 'gpt-4.1', service: 'agent' });
+  assert.equal(calls.query('5m'), String.raw`sum(rate(traces_llm_calls_total{model=~"(?i)gpt-4\\.1", service="agent"}[5m]))`);
+});
+
 test('the alerts that 0.3.0 has stored are recognized', () => {
   const cart = 'service="cart", span_kind=~"SPAN_KIND_SERVER|SPAN_KIND_CONSUMER"';
   const stored: [StoredAlert['unit'], string, string][] = [

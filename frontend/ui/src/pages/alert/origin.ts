@@ -6,7 +6,7 @@ import { failedBeforeOutcomes, failedCondition } from '../../model/traceql';
 import { readMeasure } from '../../model/traceql-measure';
 import { plainValue } from '../../model/traceql-query';
 import { draftOf, isTraceQL, type Draft } from './draft';
-import { kindsOf, measuresOf, ofService, type Measure } from './measures';
+import { kindsOf, measuresOf, ofModels, ofService, type Measure } from './measures';
 
 export interface Origin {
   subject: Subject;
@@ -56,14 +56,15 @@ function candidates({ query }: StoredAlert): [Subject, Measure[]][] {
     kind: operation === undefined ? undefined : value('span_kind', 'kind')?.replace('SPAN_KIND_', '').toLowerCase(),
   };
   const peer = value('server', 'client') ?? '';
+  const anySpelling = /\{model=~("(?:\\.|[^"\\])*")/.exec(query)?.[1];
+  const models: Subject = { of: 'models', model: anySpelling ? plainValue(anySpelling).replace(/^\(\?i\)|\\(.)/g, '$1') : value('model'), service: value('service') };
   const others: Subject[] = [
     { of: 'dependency', name: peer, kind: '' },
     { of: 'dependency', name: peer, kind: 'queue' },
-    { of: 'models', model: value('model'), service: value('service') },
     { of: 'spans', q: readMeasure(query)?.spans ?? '' },
   ];
   // The release and the service's spans of that day decided about these.
   const failures = [failedCondition(true), failedBeforeOutcomes];
   const ofAnyDay = [kindsOf(service), undefined].flatMap((kinds) => [undefined, ...failures].flatMap((failed) => ofService(service, kinds, failed)));
-  return [[service, ofAnyDay], ...others.map((s): [Subject, Measure[]] => [s, failures.flatMap((failed) => measuresOf(s, undefined, false, failed))])];
+  return [[service, ofAnyDay], [models, ofModels(models, !anySpelling)], ...others.map((s): [Subject, Measure[]] => [s, failures.flatMap((failed) => measuresOf(s, undefined, false, failed))])];
 }
