@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -409,5 +410,27 @@ func TestIncompleteAnswersNeverPass(t *testing.T) {
 		if got := describe(s.ask(damaged{q, c}, 20, nil)); got != "unknown of data against 1" {
 			t.Errorf("%+v: %s", c, got)
 		}
+	}
+}
+
+// charging says that each request for rollups has read from the store once.
+type charging struct {
+	*querier.Querier
+	reads *atomic.Int64
+}
+
+func (c charging) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	c.reads.Add(1)
+	return damaged{c.Querier, storage.Completeness{Gets: 1}}.Rollups(ctx, id, r)
+}
+
+// On cold caches, the survey before the first comparison makes most of the reads.
+func TestAllReadsAreCounted(t *testing.T) {
+	s := newSite(t)
+	s.serve("1", 0, 10, 50, healthy)
+	s.serve("2", 10, 20, 50, healthy)
+	q := charging{s.querier(), new(atomic.Int64)}
+	if a := s.ask(q, 20, nil); a.Completeness.Gets != q.reads.Load() {
+		t.Errorf("it reports %d of %d reads", a.Completeness.Gets, q.reads.Load())
 	}
 }
