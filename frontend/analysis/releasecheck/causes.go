@@ -76,8 +76,8 @@ func (c *check) findCause(ctx context.Context, r *Reason, h *history) (cause, er
 	}
 	switch {
 	case r.Of == "latency" && bad.waitsMore(good):
-		slices.Sort(bad.longest)
-		h.badCall = longerThan(float64(bad.longest[len(bad.longest)/2]) / 2)
+		slices.Sort(bad.longest) // half of the slow requests may be slow as usual, so the median would not do
+		h.badCall = longerThan(float64(bad.longest[len(bad.longest)*3/4]) / 2)
 		return aDependency, nil
 	case r.Of != "latency" && bad.callsFailMore(good):
 		h.badCall = spans.Failed()
@@ -136,8 +136,8 @@ func (h *history) comesOnTop(areRefused bool) bool {
 	lost := share*good(h.both[t.From:t.To]) - good(h.version[t.From:t.To])
 	goOn := t.Bad-added <= margin && (lost < t.Bad/2 || !h.isWorseBeside())
 	// Far more added calls than bad ones may just be more traffic, so they are no evidence of a later start.
-	explainRise := added > max(margin, t.Bad/2) && (added < 2*t.Bad || h.later >= t.Doubtful())
-	return explainRise || areRefused && h.later >= t.Doubtful() && goOn
+	isLater := h.later >= t.Doubtful() || t.Bad/2 < added && added < 2*t.Bad
+	return isLater && (added > max(margin, t.Bad/2) || areRefused && goOn)
 }
 
 // isCall returns the condition for the calls that the service makes. A wait for its own pool is none.
