@@ -14,21 +14,19 @@ import (
 
 // withoutBursts drops the rises of counts that a few traces have made. Conditions must be sorted by evidence.
 // Needed by TestRunsOfJobAreNoSurge.
-func (f *finder) withoutBursts(ctx context.Context, fl *fleet, conditions []*condition, withTraces bool) []*condition {
+func (f *finder) withoutBursts(ctx context.Context, fl *fleet, conditions []*condition) []*condition {
 	checks := 0
 	return slices.DeleteFunc(conditions, func(e *condition) bool {
 		if !e.isSurge() && e.what() != Calls {
 			return false
 		}
 		checks++
-		if withTraces && checks <= maxReads {
-			is, err := f.isBurst(ctx, fl, e)
-			if err == nil {
-				return is
-			}
-			f.noteFailure(ctx, err, LackCheckFailed, "surges were not checked for bursts")
+		if checks > maxReads {
+			return false
 		}
-		return false
+		is, err := f.isBurst(ctx, fl, e)
+		f.noteFailure(ctx, err, LackCheckFailed, "surges were not checked for bursts")
+		return is
 	})
 }
 

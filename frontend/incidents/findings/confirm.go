@@ -38,15 +38,12 @@ func (f *finder) areRefuted(fl *fleet, conditions []*condition) bool {
 	return f.request.Checked && len(f.request.Ongoing) == 0 && !slices.ContainsFunc(conditions, isNews)
 }
 
-func withoutSuspects(conditions []*condition) []*condition {
-	return slices.DeleteFunc(conditions, func(e *condition) bool { return e.suspect })
-}
 
 // withCheckableSuspects drops the suspects for which no traces will be read. It keeps those that have lost most time, one
 // for each service.
 func (f *finder) withCheckableSuspects(conditions []*condition, withTraces bool) []*condition {
 	if !withTraces {
-		return withoutSuspects(conditions)
+		return slices.DeleteFunc(conditions, func(e *condition) bool { return e.suspect })
 	}
 	suspects := slices.DeleteFunc(slices.Clone(conditions), func(e *condition) bool { return !e.suspect })
 	waited := func(e *condition) float64 { return untraced(e).ownHarm().Waited }

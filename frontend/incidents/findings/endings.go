@@ -34,7 +34,7 @@ func (l *timeline) stepsIn(minutes int) int { return max(minutes/int(l.step), 1)
 // withoutRetired drops the silence of an environment that only the hours show, and that has not returned. It has more
 // likely been retired. Needed by TestRetiredEnvironmentIsNoFinding.
 func (fl *fleet) withoutRetired(conditions []*condition) []*condition {
-	return slices.DeleteFunc(conditions, func(e *condition) bool { return e.everything && e.ongoing && fl.line.step > 1 })
+	return those(conditions, func(e *condition) bool { return !e.everything || !e.ongoing || fl.line.step == 1 })
 }
 
 // endsAmong returns the ends of a fleet, each in its linked form if it has one among some conditions.

@@ -13,27 +13,21 @@ import (
 )
 
 // Requests that hang have no spans, so no condition measures them. Their condition has the place, and gets a provisional
-// finding. Once they end, their spans explain it like terms other harm.
+// finding. Once they end, their spans explain it like any other harm.
 
 // maxNamedPods limits those that a cause names.
 const maxNamedPods = 5
 
 // blameHang moves the finding for a condition from its entry to the place in which its requests hang.
 func (f *finder) blameHang(p *Finding, hang *paging.Hang) {
-	blamed := hang.Service
+	blamed, dependency := cmp.Or(hang.Callee, hang.Service), rollups.Node{}
 	p.Origin = Own
-	if hang.Callee.Name != "" && hang.Callee.Kind == rollups.Service {
-		blamed = hang.Callee
-	}
-	service := f.judged.Services.Service(blamed.Name, blamed.Namespace)
-	p.Incident = hashOf(service.String())
-	p.named = append(p.named, hang.Service.Name)
 	if hang.Callee.Kind != rollups.Service {
+		blamed, dependency = hang.Service, hang.Callee
 		p.Origin = Dependency
-		p.Dependency = hang.Callee.Name
-		p.Incident = incidentOf(hang.Callee, service)
 	}
-	p.moveTo(service, blamed.Namespace)
+	p.named = append(p.named, hang.Service.Name)
+	p.moveTo(f.judged.Services.Service(blamed.Name, blamed.Namespace), blamed.Namespace, dependency)
 	if hang.HasOrphans() {
 		p.Example = &Example{TraceID: hang.Trace.String(), SpanID: hang.Orphan.String()}
 	}

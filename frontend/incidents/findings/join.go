@@ -385,7 +385,7 @@ func (g *group) isOfSeldomJob(e *linked) bool {
 }
 
 // explaining returns the groups that explain a paging condition. Of those that have the entry's own condition, the one with the
-// most harm at its time always does.
+// most harm at its time always does. If none does, a site may.
 func explaining(groups []*ranked, c *paging.Condition) (found []*ranked) {
 	shares := map[*ranked]float64{}
 	alone := map[*ranked]bool{}
@@ -410,6 +410,9 @@ func explaining(groups []*ranked, c *paging.Condition) (found []*ranked) {
 		if shares[g] >= minExplained || isWorst || alone[g] && g.isSecondFaultIn(c, those(groups, outweighs)) {
 			found = append(found, g)
 		}
+	}
+	if at := slices.IndexFunc(groups, func(g *ranked) bool { return g.isSiteOf(c) }); at >= 0 && len(found) == 0 {
+		return groups[at : at+1]
 	}
 	return found
 }

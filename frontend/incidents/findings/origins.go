@@ -197,11 +197,7 @@ func (b *ballot) isSplit(calls int) bool {
 // only if they were cancelled, or their service is stalled. They are otherwise the origin.
 // Needed by TestRetriesThatHideEveryError and TestStalledProcessIsBlamedItself.
 func (j *judge) verdictOn(calls []*span) *verdict {
-	var failures ballot
-	for _, v := range j.failuresIn(calls) {
-		failures.vote(v, 1)
-	}
-	v := failures.winner(len(calls))
+	v := j.commonFailureIn(calls)
 	toDependency := j.dependency.Name != "" && j.role != answered
 	switch {
 	case toDependency && j.what() == Slow && j.isStalledAt(j.service, calls[len(calls)/2]):
@@ -216,14 +212,15 @@ func (j *judge) verdictOn(calls []*span) *verdict {
 	return j.delayIn(calls)
 }
 
-// failuresIn returns where the failures of some calls arise. The most common peer and outcome come first, because the
-// first vote for a place stands for all. Needed by TestUsualRefusalDoesNotSplitAnOutage.
-func (j *judge) failuresIn(calls []*span) (all []verdict) {
+// commonFailureIn returns where most failures of some calls arise, or nil. The most common peer and outcome vote first,
+// because the first vote for a place stands for all. Needed by TestUsualRefusalDoesNotSplitAnOutage.
+func (j *judge) commonFailureIn(calls []*span) *verdict {
 	type ending struct {
 		address string
 		outcome derived.Outcome
 	}
 	endingOf := func(v verdict) ending { return ending{v.at.address.Value, v.at.outcome} }
+	var all []verdict
 	counts := map[ending]int{}
 	for _, call := range calls {
 		if v, ok := j.failureIn(call); ok {
@@ -232,7 +229,11 @@ func (j *judge) failuresIn(calls []*span) (all []verdict) {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b verdict) int { return counts[endingOf(b)] - counts[endingOf(a)] })
-	return all
+	var failures ballot
+	for _, v := range all {
+		failures.vote(v, 1)
+	}
+	return failures.winner(len(calls))
 }
 
 // timesOut reports whether a verdict, which may be nil, is about calls that were given up.

@@ -415,14 +415,8 @@ func (f *finder) readCalls(ctx context.Context, d *draft, from rollups.Minute) {
 	entry := fl.service(fl.serviceOfEntry(c)).whole
 	noBaseline := []int{-1}
 	j := newJudge(sm, &condition{subject: entry, from: fl.line.stepOf(from), to: fl.line.steps, test: tally.Failed, baselineSteps: noBaseline})
-	var failures ballot
-	for _, call := range d.calls {
-		if v, ok := j.failureIn(call); ok {
-			failures.vote(v, 1)
-		}
-	}
 	// The title gives the origin all failures of the entry, so one of many origins is no cause.
-	if v := failures.winner(len(d.calls)); v != nil && v.share >= minExplained {
+	if v := j.commonFailureIn(d.calls); v != nil && v.share >= minExplained {
 		d.blameOn(v, fl)
 	}
 	err = f.addException(ctx, d.Finding, false, periodOf(from.Time(), to.Time()))
@@ -461,25 +455,24 @@ func (f *Finding) blameOn(v *verdict, fl *fleet) {
 	f.Origin = v.Origin
 	f.Message = cmp.Or(v.thrown, v.at).message()
 	f.Example = v.call.example()
-	f.Incident = hashOf(v.service.String())
+	var dependency rollups.Node
 	switch v.Origin {
 	case Wait:
-		f.Dependency = v.callee.Name
-		f.Incident = hashOf(v.callee.String())
+		dependency = nodeOf(v.callee)
 		f.named = append(f.named, v.callee.Name)
 	case Dependency:
-		dependency := fl.dependencyOf(v.at)
-		f.Dependency = dependency.Name
-		f.Incident = incidentOf(dependency, v.service)
+		dependency = fl.dependencyOf(v.at)
 	}
-	f.moveTo(v.service, fl.namespaces.Of(v.service))
+	f.moveTo(v.service, fl.namespaces.Of(v.service), dependency)
 }
 
-// moveTo gives a provisional finding the service that is blamed, or that calls its Dependency, in place of its entry.
-func (f *Finding) moveTo(service traffic.Service, namespace string) {
+// moveTo makes a provisional finding blame a service in place of its entry, or a dependency of that if it has a name.
+func (f *Finding) moveTo(service traffic.Service, namespace string, dependency rollups.Node) {
 	entry := f.Service
 	f.Unexplained = false
 	f.Service, f.ServiceNamespace, f.OwnNamespace = service.Name, service.Qualifier(), namespace
+	f.Dependency = dependency.Name
+	f.Incident = incidentOf(cmp.Or(dependency, nodeOf(service)), service)
 	if f.Dependency != "" || f.Service != entry {
 		f.Operation = ""
 	}

@@ -272,7 +272,7 @@ func (f *finder) screenGap(ctx context.Context, gap window) (sightings []*ranked
 			break
 		}
 		f.reportScreening(fl)
-		sightings = append(sightings, f.sightingsOf(ctx, fl, slices.DeleteFunc(conditions, fl.isBefore))...)
+		sightings = append(sightings, f.runStages(ctx, fl, slices.DeleteFunc(conditions, fl.isBefore), false)...)
 	}
 	return sightings
 }

@@ -497,21 +497,10 @@ func (s *span) saysWhyItFails() bool {
 	return s.wentWrong() && !s.mayPassOnFailure() && s.words != s.errorType
 }
 
-// joinAtSites gives a site the conditions of its services that no group explains.
-func joinAtSites(groups []*ranked, all []*paging.Condition) {
-	for _, c := range all {
-		if !c.Signal.IsHarm() || slices.ContainsFunc(groups, func(g *ranked) bool { return slices.Contains(g.paging, c) }) {
-			continue
-		}
-		if at := slices.IndexFunc(groups, func(g *ranked) bool { return g.isSiteOf(c) }); at >= 0 {
-			groups[at].paging = append(groups[at].paging, c)
-			groups[at].raise(groups[at].severityFrom(c))
-		}
-	}
-}
 
+// isSiteOf reports whether a paging condition is about the harm of a witness against the site of a group.
 func (g *group) isSiteOf(c *paging.Condition) bool {
-	if g.site == nil || !g.line.isAfterFiring(g.since(), g.measuredTo(), c) {
+	if g.site == nil || !c.Signal.IsHarm() || !g.line.isAfterFiring(g.since(), g.measuredTo(), c) {
 		return false
 	}
 	return c.Onset()+changes.MaxGapSteps >= g.line.minute(g.since()) && slices.Contains(g.site.services, g.fleet.serviceOfEntry(c))

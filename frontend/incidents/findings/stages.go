@@ -113,24 +113,19 @@ func (f *finder) readAndDetect(ctx context.Context, line *timeline, withAttribut
 	return f.detect(ctx, fl, withAttributes)
 }
 
-// groupsOf runs the stages from sift to join.
-func (f *finder) groupsOf(ctx context.Context, fl *fleet, detected []*condition, withTraces bool) []*ranked {
-	detected = f.judgeStarts(ctx, fl, detected) // gets the paging conditions of earlier times, and adds their lags
-	fired := f.allPaging()
-	kept := f.sift(ctx, fl, detected, fired, withTraces)
-	fl, judged := f.trace(ctx, fl, kept, withTraces)
-	f.noteStrangers(judged)
-	caused := f.link(ctx, fl, judged, withTraces)
-	groups := f.fold(ctx, fl, caused, withTraces)
-	return joinAndRank(fl, groups, fired)
+// groupsOf runs the stages from sift to join, once the starts of old conditions have their paging ones.
+func (f *finder) groupsOf(ctx context.Context, fl *fleet, detected []*condition) []*ranked {
+	return f.runStages(ctx, fl, fl.withoutRetired(f.judgeStarts(ctx, fl, detected)), f.request.Causes)
 }
 
-// sightingsOf is groupsOf by rollups alone.
-func (f *finder) sightingsOf(ctx context.Context, fl *fleet, detected []*condition) []*ranked {
+// runStages runs those from sift to join. Without spans, its groups can serve as sightings.
+func (f *finder) runStages(ctx context.Context, fl *fleet, detected []*condition, withSpans bool) []*ranked {
 	fired := f.allPaging()
-	kept := f.siftRoughly(ctx, fl, detected, fired)
-	caused := f.link(ctx, fl, allUntraced(kept), false)
-	groups := f.fold(ctx, fl, caused, false)
+	kept := f.sift(ctx, fl, detected, fired, withSpans)
+	fl, judged := f.trace(ctx, fl, kept, withSpans)
+	f.noteStrangers(judged)
+	caused := f.link(ctx, fl, judged, withSpans)
+	groups := f.fold(ctx, fl, caused, withSpans)
 	return joinAndRank(fl, groups, fired)
 }
 
@@ -155,27 +150,22 @@ func (f *finder) detect(ctx context.Context, read *fleet, withAttributes bool) (
 // sift returns copies of the conditions that may be faults, strongest evidence first. Their baselines have no earlier incident.
 func (f *finder) sift(ctx context.Context, fl *fleet, detected []*condition, fired []*paging.Condition, withTraces bool) []*condition {
 	conditions := fl.withFiring(detected, fired)
-	conditions = fl.withoutRetired(conditions)
 	conditions = f.withoutMoved(ctx, fl, conditions)
 	conditions = f.withCheckableSuspects(conditions, withTraces)
 	conditions, cut := f.clearest(conditions)
 	f.Unchecked = f.Unchecked || cut
 	fl.cleanBaselines(conditions)
 	fl.guessOrdinary(conditions)
+	if !withTraces { // nothing will overrule the guess, so earlier days need not be read for them
+		conditions = slices.DeleteFunc(conditions, (*condition).isHarmless)
+	}
 	conditions = f.withoutUsual(ctx, fl, conditions)
-	return f.withoutBursts(ctx, fl, conditions, withTraces)
+	if withTraces {
+		conditions = f.withoutBursts(ctx, fl, conditions)
+	}
+	return conditions
 }
 
-// siftRoughly is sift for sightings. No traces will overrule its guesses.
-func (f *finder) siftRoughly(ctx context.Context, fl *fleet, detected []*condition, fired []*paging.Condition) []*condition {
-	conditions := fl.withFiring(detected, fired)
-	conditions = withoutSuspects(conditions)
-	conditions = f.withoutMoved(ctx, fl, conditions)
-	conditions, _ = f.clearest(conditions)
-	fl.guessOrdinary(conditions)
-	conditions = slices.DeleteFunc(conditions, (*condition).isHarmless)
-	return f.withoutUsual(ctx, fl, conditions)
-}
 
 // trace returns a condition for each fault in a subject, with a verdict if traces give one. The fleet that it returns has
 // the unrest and the strays as traces show them.
@@ -227,7 +217,6 @@ func joinAndRank(fl *fleet, groups []*group, fired []*paging.Condition) (all []*
 		all = append(all, &ranked{group: g, severity: Minor})
 	}
 	joinPaging(all, fired)
-	joinAtSites(all, fired)
 	newGraph(fl).setStandings(all)
 	return all
 }

@@ -58,7 +58,7 @@ func TestUncheckedBeyondMaxConditions(t *testing.T) {
 		for len(conditions) < n {
 			conditions = append(conditions, new(*conditions[0]))
 		}
-		f.groupsOf(t.Context(), fl, conditions, true)
+		f.runStages(t.Context(), fl, conditions, true)
 		if f.Unchecked != (n > maxConditions) {
 			t.Errorf("%d conditions, unchecked: %t", n, f.Unchecked)
 		}

@@ -111,7 +111,7 @@ func (f *finder) incidents(ctx context.Context) (found []*ranked, err error) {
 			sightings = slices.DeleteFunc(slices.Clone(sightings), func(sighting *ranked) bool { return f.canWait(sighting, sightings) })
 		}
 		if !f.request.SkipHourly { // it goes first, because a long range may use up most of the time
-			hourly, err = f.longView(ctx, fl, f.request.Causes)
+			hourly, err = f.longView(ctx, fl)
 			f.noteFailure(ctx, err, LackCheckFailed, "gradual slowdowns and silences that last for hours were not looked for")
 		}
 	}
@@ -236,14 +236,14 @@ func (f *finder) splitRecent(ctx context.Context, fl *fleet, conditions []*condi
 	if f.areRefuted(fl, current) {
 		current = nil
 	}
-	for _, g := range f.groupsOf(ctx, fl, current, f.request.Causes) {
+	for _, g := range f.groupsOf(ctx, fl, current) {
 		if ended := f.endOf(ctx, g); ended == nil {
 			ongoing = append(ongoing, g)
 		} else if ended.line.minute(ended.to) > recent {
 			sightings = append(sightings, ended)
 		}
 	}
-	return ongoing, append(sightings, f.sightingsOf(ctx, fl, past)...)
+	return ongoing, append(sightings, f.runStages(ctx, fl, past, false)...)
 }
 
 // endOf returns the form of a recent group that has ended within the range, or nil if it goes on. If its last
@@ -295,9 +295,9 @@ func (f *finder) look(ctx context.Context, w window) ([]*ranked, error) {
 		e.aside = isAside(e)
 	}
 	if w.rough {
-		f.looked[w] = f.sightingsOf(ctx, fl, conditions)
+		f.looked[w] = f.runStages(ctx, fl, conditions, false)
 	} else {
-		f.looked[w] = f.groupsOf(ctx, fl, conditions, f.request.Causes)
+		f.looked[w] = f.groupsOf(ctx, fl, conditions)
 	}
 	return f.looked[w], ctx.Err()
 }
@@ -367,7 +367,7 @@ func clockOf(m rollups.Minute) string { return m.Time().UTC().Format("2006-01-02
 
 // longView returns what takes longer to show than the timeline of a fleet lasts: creep over hours or days, a job
 // that runs rarely and has not run, and a service that has been silent for hours.
-func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([]*ranked, error) {
+func (f *finder) longView(ctx context.Context, recent *fleet) ([]*ranked, error) {
 	history, cancel := forHistory(ctx)
 	defer cancel()
 	hours, last := uint32(longDays*24), (uint32(recent.line.minute(recent.line.steps))+59)/60
@@ -411,5 +411,5 @@ func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([
 		})
 	}
 	// The minutes have shown the end of a temporary environment.
-	return slices.DeleteFunc(f.groupsOf(ctx, fl, conditions, withSpans), func(g *ranked) bool { return g.ending == endsAsPlanned }), nil
+	return slices.DeleteFunc(f.groupsOf(ctx, fl, conditions), func(g *ranked) bool { return g.ending == endsAsPlanned }), nil
 }
