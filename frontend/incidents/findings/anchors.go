@@ -6,7 +6,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/incidents/conditions/changes"
 	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
-	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -15,12 +14,7 @@ import (
 // change in that place was not significant by itself, it adds a condition there. It returns all conditions.
 // Needed by TestBlameForAnException.
 func (fl *fleet) anchor(conditions []*linked) []*linked {
-	// An added condition gets the time of its first symptom, so those that also have other faults go last.
-	ordered := slices.Clone(conditions)
-	slices.SortStableFunc(ordered, func(a, b *linked) int {
-		return cmpbool.FalseFirst(a.elsewhere > minRelevantShare, b.elsewhere > minRelevantShare)
-	})
-	for _, e := range ordered {
+	for _, e := range conditions {
 		if e.verdict == nil {
 			continue
 		}
@@ -54,14 +48,6 @@ func (fl *fleet) anchor(conditions []*linked) []*linked {
 	return conditions
 }
 
-// encloses reports whether a span is a call of a condition, or a part of one.
-func (e *condition) encloses(s *span) bool {
-	for s.awaited && (s.service != e.service || s.operation != e.operation) {
-		s = s.parent
-	}
-	return e.isDuring(s) && s.service == e.service && s.operation == e.operation
-}
-
 // caller returns the span that made the call of which s is a part, before any proxies.
 func (s *span) caller() *span {
 	for s.awaited && s.parent.place == s.place && s.place.Origin == Wait {
@@ -70,8 +56,8 @@ func (s *span) caller() *span {
 	return s
 }
 
-// bestAnchor returns the condition that has most of the origins of e, among those of its verdict's service and kind that
-// meet a condition. A service may have several faults, at once or in a row. The result may be e itself, or nil.
+// bestAnchor returns the first condition of the service and the kind of e's verdict that meets a condition. A service may
+// have several faults in a row, so one that lasts as long as e goes first. The result may be e itself, or nil.
 func (e *linked) bestAnchor(all []*linked, is func(*linked) bool) *linked {
 	lasts := func(o *linked) bool { return o.ongoing || !e.ongoing || e.to <= o.to+changes.MaxGapSteps }
 	fits := func(o *linked) bool {
@@ -84,9 +70,7 @@ func (e *linked) bestAnchor(all []*linked, is func(*linked) bool) *linked {
 	if len(fitting) == 0 {
 		return nil
 	}
-	return slices.MaxFunc(fitting, func(a, b *linked) int {
-		return cmp.Or(cmpbool.FalseFirst(lasts(a), lasts(b)), tally.Count(e.origins, a.encloses)-tally.Count(e.origins, b.encloses))
-	})
+	return fitting[max(slices.IndexFunc(fitting, lasts), 0)]
 }
 
 // anchorOf returns the condition that measures the place of e's verdict best, or nil. It may be e itself.

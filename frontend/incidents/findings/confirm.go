@@ -3,7 +3,6 @@ package findings
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/significance"
@@ -37,7 +36,6 @@ func (f *finder) areRefuted(fl *fleet, conditions []*condition) bool {
 	}
 	return f.request.Checked && len(f.request.Ongoing) == 0 && !slices.ContainsFunc(conditions, isNews)
 }
-
 
 // withCheckableSuspects drops the suspects for which no traces will be read. It keeps those that have lost most time, one
 // for each service.
@@ -129,8 +127,7 @@ func (f *finder) readPlace(ctx context.Context, sm *sample, e *traced) (t placeT
 	return t, err
 }
 
-// evidence returns how unlikely it is by chance that so many calls are far slower than 90 % were before. If
-// they are also slower than all were before, it adds what even a heavy tail would need for that.
+// evidence returns how unlikely it is by chance that so many calls are far slower than 90 % were before.
 func (t *placeTimes) evidence() float64 {
 	if len(t.before) < changes.MinBadCalls {
 		return 0
@@ -144,11 +141,7 @@ func (t *placeTimes) evidence() float64 {
 	if len(slow) < int(suspicion.Bad) || float64(len(slow)) < minSlowed*float64(len(t.during)) {
 		return 0
 	}
-	sure := significance.Evidence(float64(len(slow)), float64(len(t.during)), float64(len(bad(t.before))), float64(len(t.before)))
-	for _, time := range slow {
-		sure += max(math.Log(time/max(t.before[len(t.before)-1], limit)), 0) / 2
-	}
-	return sure
+	return significance.Evidence(float64(len(slow)), float64(len(t.during)), float64(len(bad(t.before))), float64(len(t.before)))
 }
 
 // slowedBeyond returns the time above which a call is clearly slower than some sorted ones.

@@ -144,7 +144,7 @@ func (f *finder) ended(ctx context.Context, fl *fleet, end *linked, parts []*gro
 
 // withPossibleEnd joins the groups of the services that have stopped in the last minutes, until it is known whether
 // the others follow. Otherwise the record would have an incident for each by then. In a temporary environment they
-// are minor for that time.
+// are minor for that time. Needed by TestEnvironmentsThatEnd.
 func (f *finder) withPossibleEnd(ctx context.Context, fl *fleet, groups []*group) []*group {
 	now := fl.line.steps
 	if last := tally.LastPositive(fl.ownCalls.Calls); last >= 0 {

@@ -171,10 +171,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		return err
 	}
 	mayBeLogged := found.Kind == Errors && !d.HaveMessages()
-	if first := g.failureAtSite(); first != nil && found.Kind == Errors {
-		found.Message = first.message()
-		found.Example = first.example()
-	} else if mayBeLogged {
+	if mayBeLogged {
 		if err := f.findLoggedException(ctx, found, spansOf(lead.senders(), calls+" && "+bad), during); err != nil {
 			return err
 		}

@@ -90,7 +90,7 @@ func factsOf(f *Finding) *Facts {
 	return facts
 }
 
-// fault names the route that people know. If the figures are those of a span within it, it says so.
+// fault says what is wrong with the calls that a finding measures.
 func fault(f *Finding) Clause {
 	g := f.group
 	n := g.naming()
@@ -100,18 +100,7 @@ func fault(f *Finding) Clause {
 	if g.lacksOnlySpans() && g.lead().role != whole {
 		return clause("silent", g.lead().service.String())
 	}
-	route := g.route()
-	if route == nil {
-		return headline(f, n)
-	}
-	lead := g.lead()
-	requests := g.fleet.sumOf(route.points, lead.inBaseline).Calls
-	if f.Kind == Errors && !g.fleet.areAll(g.measured(), requests) { // the share is not one of the route's calls
-		n.who = fmt.Sprintf("%s (%s, in %s)", words.DependencyLabel(lead.node()), route.operation, words.OperationWords(lead.operation))
-		return headline(f, n)
-	}
-	n.who = fmt.Sprintf("%s (%s)", words.DependencyLabel(lead.node()), route.operation)
-	return append(headline(f, n), fact("inOperation", words.OperationWords(lead.operation)))
+	return headline(f, n)
 }
 
 // measuredWords returns Facts.Measured.

@@ -51,7 +51,7 @@ func TestEachFactHasAWordingForItsValues(t *testing.T) {
 			}
 			return ""
 		})
-		isOnlyStored := kind == "versionFails" || kind == "placeDown"
+		isOnlyStored := slices.Contains([]string{"inOperation", "versionFails", "placeDown"}, kind)
 		if values, isUsed := kinds[kind]; !isOnlyStored && (!isUsed || values != len(gaps)) {
 			t.Errorf("%s has %d gaps, and gets %d values; used: %v", kind, len(gaps), values, isUsed)
 		}

@@ -145,7 +145,7 @@ func (j *judge) causesIn(all []span) *origin.Trace {
 				continue
 			}
 			for at := s; at != nil && list[at.index].Outcome == derived.OutcomeOK; at = at.parent {
-				j.setEnding(&list[at.index], at)
+				list[at.index].Outcome = at.outcome
 			}
 			s.markWayOut(list)
 		}
@@ -153,20 +153,7 @@ func (j *judge) causesIn(all []span) *origin.Trace {
 	})
 }
 
-// setEnding tells the rule how a span has ended. A span that gave up was timed out if it was slow, whatever its words.
-func (j *judge) setEnding(to *origin.Span, s *span) {
-	to.Outcome = s.outcome
-	switch {
-	case !s.wentWrong() || !s.gaveUp():
-	case j.isOverdue(s):
-		to.Outcome = derived.OutcomeFailed
-		to.Words = "timed out"
-	default:
-		to.Outcome = derived.OutcomeCancelled
-	}
-}
-
-// markWayOut marks the spans that an uncaught exception has ended.
+// markWayOut marks the spans that an uncaught exception has ended. Needed by TestBlameForAnException.
 func (s *span) markWayOut(list []origin.Span) {
 	for at := s; s.threw() && !at.wentWrong(); at = at.parent {
 		list[at.index].Threw = true
@@ -486,7 +473,7 @@ func (fl *fleet) thrownSubject(e *traced) *subject {
 }
 
 // callsAnsweredBy returns the points of the edges to a service. If those lack the failures of a caller's condition, as
-// behind a proxy that sets no status, it returns the condition's own.
+// behind a proxy that sets no status, it returns the condition's own. Needed by TestBlameForAnException.
 func (fl *fleet) callsAnsweredBy(callee traffic.Service, e *condition) (points []rollups.Point) {
 	for _, s := range fl.callsTo(nodeOf(callee), derived.NoStage) {
 		if s.role == answered {

@@ -225,7 +225,7 @@ func merged(groups []*group) (incidents []*group) {
 }
 
 // outweighsJob reports whether users lose more by a group than by another, which is about work in the background.
-// Needed by TestTitleBeginsWithWhatUsersLose.
+// Needed by TestTitleSaysWhatUsersLose.
 func (g *group) outweighsJob(o *group) bool {
 	isJob := o.fleet.isBackground(o.lead()) && !g.fleet.isBackground(g.lead())
 	return isJob && g.ongoing == o.ongoing && g.ofUsers.score() > o.harm.score()

@@ -195,25 +195,10 @@ func (fl *fleet) withFiring(detected []*condition, all []*paging.Condition) []*c
 				e.fires = true
 				e.suspect = false
 				e.stray = false
-				e.silenceIfEmpty(fl)
 			}
 		}
 	}
 	return conditions
-}
-
-// silenceIfEmpty turns a fall without any call into a silence. The detector has taken earlier outages for a habit.
-func (e *condition) silenceIfEmpty(fl *fleet) {
-	if e.what() != Traffic || !e.isFall() {
-		return
-	}
-	inner := fl.countsOf(e.subject).Calls[e.from+1 : e.to] // the first step may be a mix, and so may the last of an ended one
-	if !e.ongoing && len(inner) > 1 {
-		inner = inner[:len(inner)-1]
-	}
-	if len(inner) > 0 && tally.Total(inner) == 0 {
-		e.as = Silent
-	}
 }
 
 // withSeeds adds a condition for each lag, and for the failed or slow requests of one of the newest paging conditions, if no
@@ -255,9 +240,6 @@ func (fl *fleet) unshownSteps(c *paging.Condition, conditions []*condition) (fro
 			from = e.to
 			least = explainedMinutes
 		}
-	}
-	if least > 1 {
-		from = int(afterPause(c, fl.line.minute(from)) - fl.line.first)
 	}
 	return from, to, to-from >= least
 }
@@ -438,7 +420,7 @@ func (g *group) shareOf(c *paging.Condition, shows bool) (share float64, firesAl
 }
 
 // isSecondFaultIn reports whether a group is another fault than those that have more of a paging condition's harm. It has begun
-// well after them, or traces show it in other requests.
+// well after them, or traces show it in other requests. Needed by TestFaultsInOtherRequestsAreNoCompanions.
 func (g *group) isSecondFaultIn(c *paging.Condition, worse []*ranked) bool {
 	if g.line.minute(g.since()) >= c.Onset()+changes.MaxGapSteps {
 		return true

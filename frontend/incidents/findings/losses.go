@@ -84,7 +84,7 @@ func (g *group) lossAtEndpoint() Clause {
 		return nil
 	}
 	e := slices.MaxFunc(endpoints, func(a, b *linked) int { return cmp.Compare(a.ownHarm().score(), b.ownHarm().score()) })
-	if slices.Contains(g.measured(), e) || e == g.route() || g.ongoing && !e.ongoing {
+	if slices.Contains(g.measured(), e) || g.ongoing && !e.ongoing {
 		return nil
 	}
 	from, to := g.latestSteps(g.line.tallies(nil, e.points), e.test)

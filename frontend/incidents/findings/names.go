@@ -46,24 +46,6 @@ func (g *group) naming() naming {
 	return n
 }
 
-// route returns the condition of the one route that suffers from a group's one inner operation, or nil.
-func (g *group) route() (route *linked) {
-	lead := g.lead()
-	if lead.isEntry() || lead.isCount() || lead.operation == "" || lead.blamesCaller() || lead.blamed().Name != "" || len(g.measured()) != 1 {
-		return nil
-	}
-	for _, e := range g.conditions() {
-		if e.service != lead.service || !e.isEntry() || e.wrapper || e.what() != lead.what() || e.operation == "" {
-			continue
-		}
-		if e.operation == lead.operation || e.operation == rollups.OtherOperations || route != nil && route.operation != e.operation {
-			return nil
-		}
-		route = e
-	}
-	return route
-}
-
 // newOperation returns the operation without a baseline that has most of the trouble in all calls of a service, or "".
 func (g *group) newOperation() string {
 	lead := g.lead()

@@ -146,7 +146,7 @@ type ballot struct {
 type option struct {
 	verdict
 	votes, largest float64
-	voters         []*span // those with a vote of at least minRelevantShare
+	voters         int // those with a vote of at least minRelevantShare
 }
 
 func (b *ballot) vote(v verdict, weight float64) {
@@ -156,7 +156,7 @@ func (b *ballot) vote(v verdict, weight float64) {
 	}
 	o := b.options[i]
 	if weight >= minRelevantShare {
-		o.voters = append(o.voters, v.at)
+		o.voters++
 	}
 	if o.votes += weight; weight > o.largest {
 		o.verdict, o.largest = v, weight
@@ -169,28 +169,17 @@ func (b *ballot) winner(calls int) *verdict {
 		return nil
 	}
 	best := slices.MaxFunc(b.options, func(x, y *option) int { return cmp.Compare(x.votes, y.votes) })
-	if best.votes < minExplained*float64(calls) && !b.isSplit(calls) {
+	if best.votes < minExplained*float64(calls) {
 		return nil
 	}
 	voters := 0
 	for _, o := range b.options {
 		if o.mayShareFault(best.place) {
-			voters += tally.Count(o.voters, func(s *span) bool { return best.Origin != Dependency || s.mayCallPeerOf(best.at) })
+			voters += o.voters
 		}
 	}
 	best.share = min(float64(voters)/float64(calls), 1)
 	return &best.verdict
-}
-
-// isSplit reports whether a few places have nearly all votes of some calls, as when each has a fault.
-func (b *ballot) isSplit(calls int) bool {
-	var votes float64
-	for _, o := range b.options {
-		if o.votes >= minRelevantShare*float64(calls) {
-			votes += o.votes
-		}
-	}
-	return votes >= tally.Bulk*float64(calls)
 }
 
 // verdictOn returns where the trouble of some affected calls arises, or nil. The calls to a dependency get a verdict
@@ -204,9 +193,7 @@ func (j *judge) verdictOn(calls []*span) *verdict {
 		return j.delayIn(calls)
 	case toDependency && (j.what() == Slow || v == nil || !v.timesOut() && !v.beside):
 		return nil
-	case v.timesOut():
-		return j.delayBehind(v, calls)
-	case j.what() == Errors, v != nil && v.at != v.call: // calls may be slow because they retry
+	case j.what() == Errors, v.timesOut(), v != nil && v.at != v.call: // calls may be slow because they retry
 		return v
 	}
 	return j.delayIn(calls)
@@ -238,16 +225,6 @@ func (j *judge) commonFailureIn(calls []*span) *verdict {
 
 // timesOut reports whether a verdict, which may be nil, is about calls that were given up.
 func (v *verdict) timesOut() bool { return v != nil && v.timeout != nil }
-
-// delayBehind refines a verdict on timeouts by all the time that their calls have lost.
-func (j *judge) delayBehind(v *verdict, calls []*span) *verdict {
-	if !v.at.isBelow(v.call) { // the time was up before they began
-		return v
-	}
-	slow := cmp.Or(j.delayIn(calls), v)
-	slow.timeout = v.timeout
-	return slow
-}
 
 // delayIn returns where slow calls lose their time. Each call has one vote, so that one very slow call does
 // not decide. It returns nil if the spans below the calls are as fast as ever, and only more numerous.

@@ -191,6 +191,7 @@ func (p *partSet) conditions(ctx context.Context, fl *fleet, whole []*condition,
 
 // outlasts reports whether the condition of a part goes on after that of its whole operation, whose steps are given. A
 // rare part that was no worse than the rest has recovered with it, even if it has had no call since.
+// Needed by TestBadPodOutlastsTheFaultOfAll.
 func (e *condition) outlasts(whole *condition, steps []tally.Calls) bool {
 	return e.ongoing && !whole.ongoing && (e.to > whole.to+1 || e.change().StandsOut(steps))
 }
@@ -209,7 +210,7 @@ func ownOrWhole(conditions []*condition, operation *subject, steps []tally.Calls
 }
 
 // corroborated returns the hints that reach a threshold when they are combined with other hints of the
-// same service, part and time.
+// same service, part and time. Needed by TestBadPodShowsInItsRoutesTogether.
 func corroborated(hints []*condition, least changes.Threshold) (sure []*condition) {
 	type key struct {
 		service traffic.Service

@@ -206,7 +206,7 @@ func worstFirst(all []*paging.Condition) []*paging.Condition {
 }
 
 // isBlamedLike reports whether a finding of failures has the origin of a draft's, at the time of their last ones. So a new
-// route that fails with the others gets no incident of its own.
+// route that fails with the others gets no incident of its own. Needed by TestRestartDoesNotTakeOverAFinding.
 func (d *draft) isBlamedLike(o *Finding) bool {
 	isSameOrigin := d.Origin != "" && o.Incident == d.Incident
 	end := d.condition.Last + 1
@@ -276,25 +276,12 @@ func (f *finder) unexplainedFrom(c *paging.Condition, groups []*ranked) (from ro
 	if explained == 0 {
 		return c.Onset(), true
 	}
-	from = afterPause(c, max(c.Onset(), explained))
+	from = max(c.Onset(), explained)
 	return from, from+explainedMinutes <= c.Last+1
 }
 
-// afterPause returns the first minute from another on that has a fair part of the harm since then. The hold of a paging condition
-// spans the pause between two faults.
-func afterPause(c *paging.Condition, from rollups.Minute) rollups.Minute {
-	if from > c.Last || !c.Signal.IsHarm() {
-		return from
-	}
-	perMinute := c.During(from, c.Last+1).Added / float64(c.Last+1-from)
-	for from < c.Last && c.During(from, from+1).Added < minExplained*perMinute {
-		from++
-	}
-	return from
-}
-
 // explainsUntil returns the first minute of a paging condition that a group does not explain. A consumer may still catch up
-// after the group has ended.
+// after the group has ended. Needed by TestCatchingUpIsNoNewIncident.
 func (g *group) explainsUntil(c *paging.Condition) rollups.Minute {
 	catchesUp := func(e *linked) bool { return e.what() == Lag && g.fleet.shows(e.condition, c) }
 	if slices.ContainsFunc(g.symptoms, catchesUp) {

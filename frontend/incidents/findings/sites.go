@@ -456,7 +456,7 @@ func (s *blamedSite) groupOf(parts []*group) *group {
 }
 
 // addUnsampledHarm adds the harm at the entry points for which no traces were read. Nobody calls them, so their requests
-// are part of no others.
+// are part of no others. Needed by TestPlacesOnDemand.
 func (g *group) addUnsampledHarm() {
 	effectOf := func(e *linked) effect { return effect{identity{service: e.service, operation: e.operation}, e.what()} }
 	counted := map[effect]bool{}
@@ -474,29 +474,6 @@ func (g *group) addUnsampledHarm() {
 		g.harm.add(e.ownHarm())
 	}
 }
-
-// failureAtSite returns a span with the error that most failures of a site begin with, or nil. Its lead may be a caller
-// that mostly passes them on.
-func (g *group) failureAtSite() *span {
-	if g.site == nil {
-		return nil
-	}
-	var failures []*span
-	for _, e := range g.conditions() {
-		failures = append(failures, those(e.origins, (*span).saysWhyItFails)...)
-	}
-	message := ofMost(failures, func(s *span) string { return s.words })
-	if message == "" {
-		return nil
-	}
-	return failures[slices.IndexFunc(failures, func(s *span) bool { return s.words == message })]
-}
-
-// saysWhyItFails reports whether a span fails by itself, and has more than an error type such as "500".
-func (s *span) saysWhyItFails() bool {
-	return s.wentWrong() && !s.mayPassOnFailure() && s.words != s.errorType
-}
-
 
 // isSiteOf reports whether a paging condition is about the harm of a witness against the site of a group.
 func (g *group) isSiteOf(c *paging.Condition) bool {

@@ -166,7 +166,6 @@ func (f *finder) sift(ctx context.Context, fl *fleet, detected []*condition, fir
 	return conditions
 }
 
-
 // trace returns a condition for each fault in a subject, with a verdict if traces give one. The fleet that it returns has
 // the unrest and the strays as traces show them.
 func (f *finder) trace(ctx context.Context, fl *fleet, kept []*condition, withTraces bool) (*fleet, []*traced) {
@@ -186,7 +185,6 @@ func (f *finder) link(ctx context.Context, fl *fleet, judged []*traced, withSpan
 		conditions = append(conditions, unlinked(e))
 	}
 	strays, conditions := linkStrays(conditions)
-	conditions = fl.withoutCallersWaits(conditions)
 	conditions = fl.anchor(conditions)
 	newGraph(fl).link(conditions)
 	fl.markPoolWaits(conditions)

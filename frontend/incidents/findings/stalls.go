@@ -41,6 +41,7 @@ func (sm *sample) stallsAmong(conditions []*condition) (stalls []stall) {
 }
 
 // isFaultBeside reports whether a stall, which has made the calls of one condition slow, cannot explain another.
+// Needed by TestStallLeavesAnEarlierFaultItsBlame.
 func (fl *fleet) isFaultBeside(other, stalled *condition) bool {
 	isBeside := other.service == stalled.service && other.dependency != stalled.dependency && other.overlaps(stalled)
 	return isBeside && other.addedPerCall() > stalled.addedPerCall() && fl.beganApart(untraced(other), untraced(stalled))

@@ -184,6 +184,7 @@ func guessRoute(target string) string {
 }
 
 // isStray reports whether an entry point is a stray. A client span that passes it on counts as failed, but loses nothing.
+// Needed by TestStraysAndBrokenRoutes.
 func (fl *fleet) isStray(entry *span) bool {
 	return !entry.failed && slices.ContainsFunc(fl.strays, func(e *condition) bool {
 		return e.service == entry.service && (e.role == whole || e.operation == entry.operation) && e.code == entry.code && e.isDuring(entry)

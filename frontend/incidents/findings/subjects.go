@@ -505,7 +505,6 @@ func (fl *fleet) scan(ctx context.Context) (all []*condition, err error) {
 			continue
 		}
 		if s.unnamed != nil {
-			fl.clearOtherFaults(s, steps, all)
 			all = append(all, fl.ofUnnamedFailures(s.conditions(&d, Errors, steps, least))...)
 			continue
 		}

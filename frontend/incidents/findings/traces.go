@@ -219,11 +219,6 @@ func (p place) mayShareFault(o place) bool {
 	return p.service == o.service || cmp.Or(p.callee, p.service) == cmp.Or(o.callee, o.service)
 }
 
-// mayCallPeerOf reports whether two spans may call one dependency. Two that are behind one route can have a fault each.
-func (s *span) mayCallPeerOf(o *span) bool {
-	return s.address.Key != o.address.Key || s.address.Value == o.address.Value
-}
-
 // sample holds the traces that were read for one timeline.
 type sample struct {
 	fleet   *fleet

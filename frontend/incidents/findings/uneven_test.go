@@ -154,3 +154,26 @@ func TestPartIsFoundAfterARoundInTheFuture(t *testing.T) {
 		t.Errorf("%v; got %+v", err, a)
 	}
 }
+
+// Each route has four failures, which are too few for an incident.
+func TestBadPodShowsInItsRoutesTogether(t *testing.T) {
+	found := newWorld(t).run(12, 600, func(m, i int) *step {
+		route, pod := i%6, i/6%10
+		s := named("GET /"+string(rune('a'+route)), server("cart", 5)).in("k8s.pod.name", fmt.Sprint("cart-", pod))
+		return s.failing(m >= -2 && pod == 0 && i < 120, "bug")
+	}).find(true)
+	if len(found) != 1 || len(found[0].Causes) == 0 || found[0].Causes[0].Value != "cart-0" {
+		t.Errorf("got %q, want one finding for cart-0", outline(found))
+	}
+}
+
+// The pod has too few calls to keep the incident of its operation open.
+func TestBadPodOutlastsTheFaultOfAll(t *testing.T) {
+	found := newWorld(t).run(30, 200, func(m, i int) *step {
+		isSlow := m >= -14 && (m < -10 || i < 3)
+		return server("cart", pick(isSlow, 90.0, 10)).in("k8s.pod.name", fmt.Sprint("cart-", (i+47)/50))
+	}).find(true)
+	if !slices.ContainsFunc(found, func(f *Finding) bool { return f.Until == 0 && strings.Contains(f.Only, `"cart-0"`) }) {
+		t.Errorf("got %q, want an ongoing finding for cart-0", outline(found))
+	}
+}

@@ -27,22 +27,6 @@ func (fl *fleet) addUnnamedFailures(sv *service) {
 	fl.subjects = append(fl.subjects, all)
 }
 
-// clearOtherFaults empties the steps of such a subject in which only its other operations have a fault. A fault just
-// before would otherwise swallow this one. The conditions of those operations are the last in the list.
-func (fl *fleet) clearOtherFaults(s *subject, steps []tally.Calls, earlier []*condition) {
-	unnamed := fl.line.countsOf(&subject{points: s.unnamed}).Calls
-	for _, e := range slices.Backward(earlier) {
-		if e.service != s.service {
-			return
-		}
-		for step := e.from; step < e.to; step++ {
-			if e.entry && e.reported() == Errors && unnamed[step] == 0 {
-				steps[step] = tally.Calls{}
-			}
-		}
-	}
-}
-
 // ofUnnamedFailures drops the conditions of such a subject that its other operations account for.
 func (fl *fleet) ofUnnamedFailures(conditions []*condition) []*condition {
 	return slices.DeleteFunc(conditions, func(e *condition) bool {

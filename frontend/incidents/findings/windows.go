@@ -237,31 +237,13 @@ func (f *finder) splitRecent(ctx context.Context, fl *fleet, conditions []*condi
 		current = nil
 	}
 	for _, g := range f.groupsOf(ctx, fl, current) {
-		if ended := f.endOf(ctx, g); ended == nil {
+		if g.ongoing {
 			ongoing = append(ongoing, g)
-		} else if ended.line.minute(ended.to) > recent {
-			sightings = append(sightings, ended)
+		} else if g.line.minute(g.to) > recent {
+			sightings = append(sightings, g)
 		}
 	}
 	return ongoing, append(sightings, f.runStages(ctx, fl, past, false)...)
-}
-
-// endOf returns the form of a recent group that has ended within the range, or nil if it goes on. If its last
-// minutes are too few to tell, those after the range decide.
-func (f *finder) endOf(ctx context.Context, g *ranked) *ranked {
-	if !g.ongoing {
-		return g
-	}
-	if g.to == g.line.steps || f.request.Now.Sub(f.request.End) < time.Minute {
-		return nil
-	}
-	later, _ := f.look(ctx, window{g.line.minute(g.since()), g.line.minute(g.to), true}) // without them it stays ongoing
-	for _, o := range later {
-		if !o.ongoing && o.line.minute(o.to) < f.to && o.has(g.group) {
-			return o
-		}
-	}
-	return nil
 }
 
 // isBefore reports whether a condition has ended before the steps to analyze.

@@ -29,11 +29,11 @@ func TestTitleNamesWhatWasMeasured(t *testing.T) {
 	}
 	// A title's factor is an estimate, so titles are compared without it.
 	for want, root := range map[string]func(broken bool, i int) *step{
-		"100 % of the calls to web (GET /ask) fail in handle /ask": func(broken bool, i int) *step { return route(i, 5, broken && i%5 == 0) },
-		"100 % of the calls to web (2 of its operations) fail":     func(broken bool, i int) *step { return route(i, 5, broken && i%5 < 2) },
-		"100 % of the calls to web fail":                           func(broken bool, i int) *step { return route(i, 5, broken) },
-		"web (GET /ask) is * times slower in handle /ask":          func(broken bool, i int) *step { return route(i, pick(broken && i%5 == 0, 500.0, 5), false) },
-		"web is * times slower at the p95":                         func(broken bool, i int) *step { return server("web", pick(broken && i%5 == 0, 500.0, 5)) },
+		"100 % of the calls to web (handle /ask) fail":         func(broken bool, i int) *step { return route(i, 5, broken && i%5 == 0) },
+		"100 % of the calls to web (2 of its operations) fail": func(broken bool, i int) *step { return route(i, 5, broken && i%5 < 2) },
+		"100 % of the calls to web fail":                       func(broken bool, i int) *step { return route(i, 5, broken) },
+		"web (handle /ask) is * times slower":                  func(broken bool, i int) *step { return route(i, pick(broken && i%5 == 0, 500.0, 5), false) },
+		"web is * times slower at the p95":                     func(broken bool, i int) *step { return server("web", pick(broken && i%5 == 0, 500.0, 5)) },
 		"100 % of the calls from cart to pg fail": func(broken bool, i int) *step {
 			return server(pick(i%5 == 0, "cart", "stock"), 5, query(3).failing(broken && i%5 == 0, "denied")).passing()
 		},
@@ -49,7 +49,10 @@ func TestTitleNamesWhatWasMeasured(t *testing.T) {
 			found := newWorld(t).run(20, 50, func(m, i int) *step { return root(m >= -4, i) }).find(true)
 			start, end, open := strings.Cut(want, "*")
 			if len(found) != 1 || !open && causeTitle(found[0]) != want || !strings.HasPrefix(causeTitle(found[0]), start) || !strings.HasSuffix(causeTitle(found[0]), end) {
-				t.Error(outline(found))
+				t.Fatal(outline(found))
+			}
+			if strings.Contains(want, "handle /ask") && !strings.Contains(found[0].Title, "requests to web (GET /ask)") {
+				t.Errorf("the title lacks the route: %s", found[0].Title)
 			}
 		})
 	}

@@ -25,7 +25,7 @@ type Fact struct {
 var Wordings = map[string]string{
 	// Titles, and their parts.
 	"asIs":                "$1",
-	"inOperation":         " in $1",
+	"inOperation":         " in $1", // only stored incidents have it
 	"environmentEnded":    "The environment $1 ended",
 	"noEnvironmentSilent": "All services without an environment ${are|were} silent",
 	"allSilent":           "All services${ of 1} ${are|were} silent",
