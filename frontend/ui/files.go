@@ -11,6 +11,7 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // assets is the directory whose file names include a content hash, so its files are immutable.
@@ -23,10 +24,11 @@ const minGzip = 1 << 10
 type file struct {
 	contentType, cacheControl, etag string
 	plain                           []byte
-	gzipped                         []byte // nil if compression saves too little
+	// gzipped returns nil if compression saves too little.
+	gzipped func() []byte
 }
 
-// load reads all files and compresses them once, which takes a few milliseconds.
+// load reads all files. Each is compressed when it is first requested, because many processes never serve the app.
 func load(dist fs.FS) (map[string]*file, error) {
 	files := map[string]*file{}
 	err := fs.WalkDir(dist, ".", func(name string, d fs.DirEntry, err error) error {
@@ -38,7 +40,7 @@ func load(dist fs.FS) (map[string]*file, error) {
 			return err
 		}
 		f := newFile(name, b)
-		f.compress()
+		f.gzipped = sync.OnceValue(f.compress)
 		files[name] = f
 		return nil
 	})
@@ -52,6 +54,7 @@ func newFile(name string, content []byte) *file {
 		cacheControl: "no-cache",
 		etag:         base64.RawURLEncoding.EncodeToString(sum[:12]),
 		plain:        content,
+		gzipped:      func() []byte { return nil },
 	}
 	if strings.HasPrefix("/"+name, assets) {
 		f.cacheControl = "public, max-age=31536000, immutable"
@@ -80,9 +83,9 @@ func contentType(name string) string {
 	return "application/octet-stream"
 }
 
-func (f *file) compress() {
+func (f *file) compress() []byte {
 	if len(f.plain) < minGzip {
-		return
+		return nil
 	}
 	var b bytes.Buffer
 	z, err := gzip.NewWriterLevel(&b, gzip.BestCompression)
@@ -95,19 +98,20 @@ func (f *file) compress() {
 	if err := z.Close(); err != nil {
 		panic(err)
 	}
-	if b.Len() < len(f.plain)*9/10 {
-		f.gzipped = b.Bytes()
+	if b.Len() >= len(f.plain)*9/10 {
+		return nil
 	}
+	return b.Bytes()
 }
 
 // serve handles GET and HEAD. Each encoding has its own ETag, because its bytes differ.
 func (f *file) serve(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	body, tag := f.plain, `"`+f.etag+`"`
-	if f.gzipped != nil {
+	if gzipped := f.gzipped(); gzipped != nil {
 		h.Set("Vary", "Accept-Encoding")
 		if acceptsGzip(r.Header.Get("Accept-Encoding")) {
-			body, tag = f.gzipped, `"`+f.etag+`-gzip"`
+			body, tag = gzipped, `"`+f.etag+`-gzip"`
 			h.Set("Content-Encoding", "gzip")
 		}
 	}
