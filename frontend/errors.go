@@ -1,6 +1,7 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,8 +12,10 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/clewtrace/clew/internal/engine/plan"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
@@ -66,9 +69,27 @@ func setOffer(h http.Header, offer time.Duration) {
 	}
 }
 
-// SetErrorHeaders sets PositionHeader or OfferHeader for the errors that have one.
-func SetErrorHeaders(h http.Header, err error) {
-	setOffer(h, OfferOf(err))
+// offerAfterTimeout returns the offer for a request that has no answer at all after frontend.query_timeout. No querier
+// has told what would fit then, so it depends only on the range in the parameters.
+func offerAfterTimeout(r *http.Request) time.Duration {
+	if !errors.Is(context.Cause(r.Context()), errTimeout) {
+		return 0
+	}
+	v := r.Form // which has the parameters of a POST too, if the route has read them
+	if v == nil {
+		v = r.URL.Query()
+	}
+	start, hasStart, _ := TimeParam(v, "start")
+	end, _, _ := TimeParam(v, "end")
+	if !hasStart || end != 0 && end <= start {
+		return 0
+	}
+	return plan.Offer(time.Duration(storage.TimeRange{Start: start, End: end}.Length(time.Now())), 0)
+}
+
+// SetErrorHeaders sets PositionHeader or OfferHeader for the errors of a request that have one.
+func SetErrorHeaders(h http.Header, r *http.Request, err error) {
+	setOffer(h, cmp.Or(OfferOf(err), offerAfterTimeout(r)))
 	if mistake, ok := errors.AsType[*SyntaxError](err); ok {
 		h.Set(PositionHeader, fmt.Sprintf("line=%d; column=%d", mistake.At.Line, mistake.At.Column))
 	}
@@ -113,7 +134,11 @@ func DurationParam(v url.Values, name string) (time.Duration, error) {
 // Status returns the HTTP status and the message for an error of a request: 499 if the client
 // disconnected, 504 after a timeout, the error's own HTTPStatus if it has one, and otherwise 500.
 func (f *Frontend) Status(r *http.Request, err error) (code int, msg string) {
-	return f.status(r.Context(), r.Method+" "+r.URL.Path, err)
+	code, msg = f.status(r.Context(), r.Method+" "+r.URL.Path, err)
+	if code == http.StatusGatewayTimeout {
+		msg += storage.OfferClause(offerAfterTimeout(r))
+	}
+	return code, msg
 }
 
 func (f *Frontend) status(ctx context.Context, what string, err error) (code int, msg string) {

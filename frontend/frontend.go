@@ -242,7 +242,7 @@ func (f *Frontend) Handle(name string, h Handler, fail func(w http.ResponseWrite
 	return f.Route(name, func(w http.ResponseWriter, r *http.Request) {
 		if err := h(w, r); err != nil {
 			code, msg := f.Status(r, err)
-			SetErrorHeaders(w.Header(), err)
+			SetErrorHeaders(w.Header(), r, err)
 			fail(w, msg, code)
 		}
 	})

@@ -96,6 +96,29 @@ func TestStatus(t *testing.T) {
 	}
 }
 
+func TestRequestWithoutAnAnswerOffersAShorterRange(t *testing.T) {
+	cfg := DefaultConfig()
+	cfg.QueryTimeout = time.Millisecond
+	f := New(cfg, Options{})
+	wait := func(_ http.ResponseWriter, r *http.Request) error { <-r.Context().Done(); return r.Context().Err() }
+	h := f.Wrap("test", f.Handle("/x", wait, http.Error))
+	for query, want := range map[string][2]string{
+		"start=1700000000&end=1700604800":                     {"1d", "; try the last 24 hours of the range"},
+		"start=2026-01-02T00:00:00Z&end=2026-01-02T07:00:00Z": {"3h", "; try the last 3 hours of the range"},
+		"start=1700000000000000&end=1700000900000000":         {"7m", "; try the last 7 minutes of the range"},
+		"start=1700000000":                                    {"1d", "; try the last 24 hours of the range"},
+		"start=1700000000&end=1700000060":                     {"", "frontend.query_timeout"},
+		"start=1700000000&end=1600000000":                     {"", "frontend.query_timeout"},
+		"":                                                    {"", "frontend.query_timeout"},
+	} {
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, httptest.NewRequest("GET", "/x?"+query, nil))
+		if w.Code != http.StatusGatewayTimeout || w.Header().Get(OfferHeader) != want[0] || !strings.HasSuffix(w.Body.String(), want[1]+"\n") {
+			t.Errorf("%q: %d, offer %q, %q; want 504 and %q", query, w.Code, w.Header().Get(OfferHeader), w.Body, want)
+		}
+	}
+}
+
 func TestPanicIsAnsweredAndCounted(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	m := NewMetrics(reg)

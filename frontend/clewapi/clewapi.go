@@ -100,7 +100,7 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
 	if err != nil {
 		var msg string
 		code, msg = a.fe.Status(r, err)
-		frontend.SetErrorHeaders(w.Header(), err)
+		frontend.SetErrorHeaders(w.Header(), r, err)
 		body, _ = json.Marshal(map[string]string{"error": msg}) // strings never fail
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -130,10 +130,12 @@ func (a *answer) addCompleteness(c *storage.Completeness) {
 	a.completeness = storage.MergeCompleteness(&a.completeness, c)
 }
 
-// addTruncation adds why a list was shortened, unless that is "".
-func (a *answer) addTruncation(why string) {
-	if why != "" {
-		a.Lacks.Add(findings.Lack{Kind: findings.LackTruncated, Text: why})
+// addTruncation adds the reasons for which a list was shortened, except "".
+func (a *answer) addTruncation(reasons ...string) {
+	for _, why := range reasons {
+		if why != "" {
+			a.Lacks.Add(findings.Lack{Kind: findings.LackTruncated, Text: why})
+		}
 	}
 }
 

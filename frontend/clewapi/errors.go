@@ -79,6 +79,7 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 		}
 		out.Probes = probes.Groups
 		out.addCompleteness(&probes.Completeness)
+		out.addTruncation(probes.Cut...)
 	}
 	all := slices.Concat(found.Groups, found.Handled, out.Probes)
 	for _, g := range all {
@@ -87,6 +88,7 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	out.Sidecars = errorgroups.FoldSidecars(out.reader, all)
 	out.Answer = found
 	out.addCompleteness(&found.Completeness)
+	out.addTruncation(found.Cut...)
 	return out, nil
 }
 

@@ -63,3 +63,21 @@ func TestParametersOfErrors(t *testing.T) {
 		}
 	}
 }
+
+// stoppedEarly has reached its limit of bytes.
+type stoppedEarly struct{ oneFailure }
+
+func (q *stoppedEarly) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
+	a, err := q.oneFailure.CountErrors(ctx, id, r)
+	a.Completeness, a.Stopped = traceql.Completeness{}, "a limit"
+	return a, err
+}
+
+func TestCutErrorsAreIncomplete(t *testing.T) {
+	w := ft.Get(New(frontend.DefaultConfig(), &stoppedEarly{}, frontend.Options{}), "/api/clew/errors?before=0s&end=1700000040")
+	for _, want := range []string{`"incomplete":"Only the newest`, `"kind":"truncated"`} {
+		if !strings.Contains(w.Body.String(), want) {
+			t.Errorf("want %s in %s", want, w.Body)
+		}
+	}
+}

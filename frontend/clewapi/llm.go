@@ -61,11 +61,11 @@ func (a *api) languageModels(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, frontend.BadParam("conversation", "cannot be combined with trace")
 	case text != "":
 		found, err := a.traceTranscript(records.With(ctx), source, text, limits, out)
-		return llmTranscriptAnswer{out, found}, err
+		return transcriptAnswer(out, found, err)
 	case conversation != "":
 		start, end = widen(start, end, conversationMargin, longest)
 		found, err := source.Conversation(records.With(ctx), conversation, start, end, limits)
-		return llmTranscriptAnswer{out, found}, err
+		return transcriptAnswer(out, found, err)
 	case exists:
 		if longest > 0 && end.Sub(start) > longest {
 			start = end.Add(-longest)
@@ -88,7 +88,19 @@ func (a *api) languageModels(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	found, err := source.Overview(ctx, req)
-	return llmOverviewAnswer{out, found}, err
+	if err != nil {
+		return nil, err
+	}
+	out.addTruncation(found.Cut...)
+	return llmOverviewAnswer{out, found}, nil
+}
+
+func transcriptAnswer(out *answer, found *llm.Transcript, err error) (answerer, error) {
+	if err != nil {
+		return nil, err
+	}
+	out.addTruncation(found.Cut...)
+	return llmTranscriptAnswer{out, found}, nil
 }
 
 func (a *api) traceTranscript(ctx context.Context, source llm.Source, text string, limits llm.Limits, out *answer) (*llm.Transcript, error) {

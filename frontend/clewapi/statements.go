@@ -124,6 +124,7 @@ func (a *api) statements(r *http.Request, t tenant.ID) (answerer, error) {
 		restrictQuery(ctx, &s.Query)
 	}
 	out.addCompleteness(&out.Completeness)
+	out.addTruncation(out.Cut...)
 	return out, nil
 }
 

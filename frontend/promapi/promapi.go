@@ -132,7 +132,7 @@ func (a *api) serve(e endpoint) http.HandlerFunc {
 			a.fe.CountRefusal(id, reasons.QueryRange, "limits.query.max_range")
 		}
 		code, msg := a.fe.Status(r, err)
-		frontend.SetErrorHeaders(w.Header(), err)
+		frontend.SetErrorHeaders(w.Header(), r, err)
 		writeError(w, code, msg)
 	}
 }

@@ -22,19 +22,13 @@ func (s *Snapshot) rangeAfter(start uint64) time.Duration {
 	return time.Duration(min(part.Length(s.began), math.MaxInt64))
 }
 
-// offer returns a round length that is shorter than the query's range, or 0. fits is the length that is known to fit,
-// if any. It shows where blocks end and what they cost, so the offer to a namespace-restricted user does not use it.
+// offer is plan.Offer for the query's range. fits shows where blocks end and what they cost, so the offer to a
+// namespace-restricted user does not use it.
 func (s *Snapshot) offer(fits time.Duration) time.Duration {
-	asked := s.rangeAfter(0)
-	if s.reader != nil || fits < time.Minute || fits >= asked {
-		fits = min(asked/2, plan.UsualRange)
+	if s.reader != nil {
+		fits = 0
 	}
-	for _, unit := range []time.Duration{24 * time.Hour, time.Hour} {
-		if fits >= unit {
-			return fits.Truncate(unit)
-		}
-	}
-	return fits.Truncate(time.Minute)
+	return plan.Offer(s.rangeAfter(0), fits)
 }
 
 // refusal returns the error for a query that exceeds a budget. One that aggregates a time range gets an offer.

@@ -162,3 +162,17 @@ var (
 	// RollupScanCost is for rollups that must be counted from spans.
 	RollupScanCost = Cost{Span: 16, LiveSpan: 32}
 )
+
+// Offer returns a round length that is shorter than the range of a query which has exceeded a budget, or 0. fits is the
+// length that is known to fit, if any.
+func Offer(asked, fits time.Duration) time.Duration {
+	if fits < time.Minute || fits >= asked {
+		fits = min(asked/2, UsualRange)
+	}
+	for _, unit := range []time.Duration{24 * time.Hour, time.Hour} {
+		if fits >= unit {
+			return fits.Truncate(unit)
+		}
+	}
+	return fits.Truncate(time.Minute)
+}

@@ -17,7 +17,7 @@ export function Answered<T>({ of, what, children }: Props<T>) {
   if (of.state === 'loading') return <Loading what={what} />;
   if (of.state === 'failed' && of.error.shorter) {
     return (
-      <Banner details={[of.error.message]}>
+      <Banner details={[of.error.message]} onRetry={of.error.status === 504 ? of.again : undefined}>
         <strong>Could not load {what}:</strong> the time range is too long for this query.<ShorterRange length={of.error.shorter} />
       </Banner>
     );
