@@ -127,6 +127,7 @@ func newProcess(c *config.Config, out io.Writer) (*process, error) {
 	p.guards = newPortGuards(c, p.log, p.reg)
 	p.writes = upgrade.New(!c.Ring.Enabled, c.Storage.BlockFormat, p.component("upgrade"), p.reg)
 	slog.SetDefault(p.component("library")) // for the logs of net/http and OpenTelemetry
+	heap.UseHugePages(int64(p.memory.Bytes))
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(heap.GCPercent)
 		if p.hasRole(ring.Ingester) {

@@ -13,7 +13,10 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
+
+	"github.com/clewtrace/clew/internal/prefetch"
 )
 
 const (
@@ -81,6 +84,8 @@ func Keep(ctx context.Context, memoryLimit int64) error {
 	defer func() { set(GCPercent, k.limit) }()
 	minute, collected := time.NewTicker(time.Minute), make(chan struct{}, 1)
 	defer minute.Stop()
+	set(k.settings(readHeap()))
+	prefaultOnce.Do(func() { prefault(k.sizes[0] / 3 * 2) }) // the start has used about a third
 	for awaited := false; ; {
 		set(k.settings(readHeap()))
 		if !awaited {
@@ -96,6 +101,15 @@ func Keep(ctx context.Context, memoryLimit int64) error {
 			k.next()
 		}
 	}
+}
+
+var prefaultOnce sync.Once
+
+// prefault gives the runtime some free heap that is resident. The first queries would otherwise spend a fifth of their
+// time on page faults. The runtime returns the pages like any others, if the heap does not need them.
+func prefault(bytes int64) {
+	prefetch.Pages(make([]byte, bytes))
+	runtime.GC()
 }
 
 // readHeap returns the live heap size at the last collection, and an estimate of the runtime's other
