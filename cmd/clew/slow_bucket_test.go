@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -70,6 +71,26 @@ func TestCostsOnASlowBucket(t *testing.T) {
 		s.restart()
 		s.checkCost(bucketQuestion{"trace by the index", s.lookUp(s.oldTrace), "spanId", 5, 350})
 	})
+}
+
+// TestCostsOfFreshBlocksOnASlowBucket is TestCostsOnASlowBucket for the newest hours, whose blocks share traces and have
+// no edge deltas yet. A fault goes on in them. After four minutes, no incident of it is stored. The bytes
+// vary by a factor of two, because concurrent queries share a read only if they ask for the same range.
+func TestCostsOfFreshBlocksOnASlowBucket(t *testing.T) {
+	for _, age := range []time.Duration{4 * time.Minute, 100 * time.Minute} {
+		t.Run(age.String(), func(t *testing.T) {
+			withFreshBlocks(t, age, func(s *slowClew) {
+				for _, q := range []bucketQuestion{
+					{"map", s.page(time.Hour, mapPage), "storefront", 11, 8500},
+					{"incidents", s.page(time.Hour, []string{"findings?causes=false"}), "payment", 12, 8500},
+					{"incidents with causes", s.page(time.Hour, []string{"findings?causes=true"}), "payment", 12, 8500},
+				} {
+					s.restart()
+					s.checkCost(q)
+				}
+			})
+		})
+	}
 }
 
 // The routes that the pages of the web app ask for their content.
@@ -138,29 +159,58 @@ type slowClew struct {
 
 // withSlowBucket stores the traffic of a shop for some hours, and lets the compactor index it.
 func withSlowBucket(t *testing.T, hours int, spansPerHour int64, test func(*slowClew)) {
+	withBlocks(t, hours, spansPerHour, test, func(s *slowClew) {
+		s.setRange(hours, time.Now().Add(-3*time.Hour))
+		for hour := range hours {
+			s.storeHour(hour, spansPerHour)
+		}
+		time.Sleep(140 * time.Minute) // until the summaries are due and stored
+	})
+}
+
+// withFreshBlocks is withSlowBucket for three hours of traffic without a pause, which has ended some time ago.
+func withFreshBlocks(t *testing.T, age time.Duration, test func(*slowClew)) {
+	const hours, spansPerHour = 3, 20_000
+	withBlocks(t, hours, spansPerHour, test, func(s *slowClew) {
+		s.setRange(hours, time.Now().Truncate(time.Hour))
+		fault, err := loadgen.ParseFault("errors service=payment share=0.8 from=-20m", s.end)
+		s.check(err)
+		cfg := loadgen.DefaultConfig()
+		cfg.Origin, cfg.Faults = s.start, []loadgen.Fault{fault}
+		cfg.Spans, cfg.SpansPerSecond, cfg.SpansPerRequest = hours*spansPerHour, spansPerHour/time.Hour.Seconds(), 100
+		all := s.generate(cfg)
+		for requests := range slices.Chunk(all, (len(all)+hours-1)/hours) {
+			s.storeBlock(requests)
+		}
+		time.Sleep(age)
+	})
+}
+
+// withBlocks runs a test after store has written a block for each of some hours.
+func withBlocks(t *testing.T, hours int, spansPerHour int64, test, store func(*slowClew)) {
 	t.Setenv("GOGC", "100") // the task that tunes the garbage collector cannot run on a virtual clock
 	// The blocks stand for those of a small tenant, which have some summaries.
 	defer func(before uint64) { corrections.MinRows = before }(corrections.MinRows)
 	corrections.MinRows = uint64(spansPerHour) / 2
 	testwait.Bubble(t, func(t *testing.T) {
 		v := newVirtualClew(t)
-		s := &slowClew{virtualClew: v, far: &slowBucket{Store: v.bucket}, end: time.Now().Add(-3 * time.Hour)}
-		s.start = s.end.Add(-time.Duration(hours) * time.Hour)
+		s := &slowClew{virtualClew: v, far: &slowBucket{Store: v.bucket}}
 		v.store, v.c.Multitenancy = s.far, false
 		v.c.Compactor.RetentionRulesFile, v.c.RemoteWrite.File = "", ""
 		v.c.Compactor.BlockBytes = 1 << 20 // so that the hours stay apart
 		v.start()
 		defer func() { v.stop() }()
-		for hour := range hours {
-			s.storeHour(hour, spansPerHour)
-		}
-		time.Sleep(140 * time.Minute) // until the summaries are due and stored
+		store(s)
 		if state, err := v.manifests.Read(t.Context(), tenant.Single, 0); err != nil || len(state.Blocks) < hours {
 			t.Fatalf("%d hours are in %d blocks: %v", hours, len(state.Blocks), err)
 		}
 		v.c.Compactor.Interval = time.Hour
 		test(s)
 	})
+}
+
+func (s *slowClew) setRange(hours int, end time.Time) {
+	s.start, s.end = end.Add(-time.Duration(hours)*time.Hour), end
 }
 
 // storeHour writes one block. Its traffic starts and ends some minutes within the hour.
@@ -173,13 +223,21 @@ func (s *slowClew) storeHour(hour int, spans int64) {
 			s.oldTrace = hex.EncodeToString(span.Trace[:])
 		}
 	}
+	s.storeBlock(s.generate(cfg))
+}
+
+func (s *slowClew) generate(cfg loadgen.Config) (requests [][]byte) {
 	g, err := loadgen.New(cfg)
 	s.check(err)
-	var body []byte // protobuf messages are joined by concatenation
 	for r, ok := g.Next(nil); ok; r, ok = g.Next(nil) {
-		body = append(body, r.Body...)
+		requests = append(requests, slices.Clone(r.Body))
 	}
-	_, err = s.distributor.Push(s.t.Context(), tenant.Single, body)
+	return requests
+}
+
+func (s *slowClew) storeBlock(requests [][]byte) {
+	body := slices.Concat(requests...) // protobuf messages are joined by concatenation
+	_, err := s.distributor.Push(s.t.Context(), tenant.Single, body)
 	s.check(err)
 	s.check(s.ingester.Flush(s.t.Context()))
 }

@@ -44,6 +44,9 @@ func (a *api) findings(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	request := findings.Request{Start: start, End: end, Now: a.now(), Service: strings.TrimSpace(v.Get("service")), Causes: causes || v.Get("causes") == ""}
 	request.Rules = a.fe.Traffic(t)
+	if request.Causes {
+		a.fe.Prefetch(r.Context(), t.Logs()) // for the logged exceptions
+	}
 	out := &findingsAnswer{}
 	team, err := a.teamOf(r.Context(), t, v, &out.answer)
 	if err != nil {

@@ -80,6 +80,9 @@ func (q *query) startLinks(ctx context.Context) (wait func() ([]*linking, error)
 
 // addLinks follows the links of some parts.
 func (q *query) addLinks(ctx context.Context, list []*linking) error {
+	for _, l := range list {
+		q.requestAhead([]int32{l.part.Source}, q.allFields())
+	}
 	return view.InRounds(ctx, q.set, "calls that links tell of", list, func(l *linking) int32 { return l.part.Source }, func(round []*linking) error {
 		return q.followLinks(ctx, round)
 	})

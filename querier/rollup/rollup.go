@@ -51,6 +51,9 @@ func costOf(req *rollups.Request) plan.Cost {
 func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.Answer, error) {
 	if req.Subject == rollups.Edges {
 		s.OpenLiveWhole()
+		if s.SavesRoundTrips() {
+			s.Split.Prefetch(ctx) // for the corrections
+		}
 		leadEdges(ctx, s, req)
 		if s.ByBlock() && s.Split.Scoped(ctx) {
 			s.AgreeOn("split traces by block") // see split.Share
@@ -101,6 +104,7 @@ type query struct {
 	partials
 	days   []*view.Day                  // whose summaries stand for their blocks
 	parts  []*snapshot.Part             // of all sources, for corrections
+	ahead  *snapshot.Lookahead          // for the corrections that are computed
 	share  *split.Share                 // what is being corrected; nil: everything
 	blocks []int32                      // if not nil, only these are corrected; see Precompute
 	notes  corrections.Sink             // if not nil, it gets the corrections and nothing is added up
@@ -164,6 +168,8 @@ func (q *query) correct(ctx context.Context) error {
 		if q.parts, err = s.AllParts(ctx); err != nil {
 			return err
 		}
+		q.ahead = s.NewLookahead(ctx)
+		defer q.ahead.Stop()
 		failures := s.Failures()
 		waitForLinks := q.startLinks(ctx) // so that both kinds are read in one round trip
 		splitErr := q.addSplitEdges(ctx)

@@ -53,6 +53,9 @@ func (q *query) addSplitEdges(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, o := range unknown {
+		q.requestAhead(o.Holders(), nil)
+	}
 	var live []*split.Owner
 	if s.ByBlock() { // a trace may have an owner of each kind, so they cannot be in one round
 		live = slices.DeleteFunc(slices.Clone(unknown), func(o *split.Owner) bool { return !o.Part.Live() })
@@ -130,6 +133,7 @@ func (q *query) correctOwners(ctx context.Context, owners []*split.Owner, traces
 func (q *query) join(ctx context.Context, sum *splitEdges, traces []split.Trace, whole, fragments func(*rollups.Table, rollups.Packed)) error {
 	return q.set.Join(ctx, traces, view.Joining{
 		Fields: q.prefetched(rollups.EdgeFields(q.set.Derived), rollups.AllEdgeFields(q.set.Derived)),
+		Ahead:  q.allFields(),
 		Whole:  func(ctx context.Context, b storage.Batch) error { return sum.count(ctx, b, nil, whole) },
 		Fragments: func(ctx context.Context, b storage.Batch, traces []uint32) error {
 			ctx, leave := q.set.EnterBatch(ctx, b)

@@ -168,6 +168,34 @@ func (q *query) prefetched(usual, all []storage.Field) []storage.Field {
 	return usual
 }
 
+// allFields returns all fields that corrections may read, if the query requests them at once. Each that it finds to be
+// needed would otherwise take a round trip.
+func (q *query) allFields() []storage.Field {
+	if !q.set.SavesRoundTrips() {
+		return nil
+	}
+	return slices.Concat(rollups.AllEdgeFields(q.set.Derived), rollups.AllLinkFields(q.set.Derived))
+}
+
+// aheadSpans is the size of the largest block whose columns requestAhead requests. A larger one may need them for few
+// of its row groups.
+const aheadSpans = 4 * storage.RowGroupRows
+
+// requestAhead requests the indexes of some sources in a bucket, and some of their fields. The steps of a correction
+// follow each other, and each would wait for further sections.
+func (q *query) requestAhead(sources []int32, fields []storage.Field) {
+	if !q.set.SavesRoundTrips() {
+		return
+	}
+	q.ahead.Request(sources, func(i int32) (n snapshot.Needs) {
+		n.AddTraces()
+		if fields != nil && q.set.Sources[i].Bounds.Spans <= aheadSpans {
+			n.Columns = func(context.Context, storage.Batch) []storage.Field { return fields }
+		}
+		return n
+	})
+}
+
 // blocksFor returns the sources of the blocks whose corrections notes asks for.
 func blocksFor(s *view.Set, notes corrections.Sink) []int32 {
 	if notes.Blocks() == nil {

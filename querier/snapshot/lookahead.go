@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
@@ -46,6 +47,8 @@ const (
 	aheadBatches = 4
 	// guessedTraces is the size of the largest block whose sections are requested before its value filter has answered.
 	guessedTraces = 16 << 10
+	// freshIndexBytes is up to how many bytes the indexes of fresh blocks are read whole.
+	freshIndexBytes = 2 * block.WholeIndexBytes
 	// A stored summary is estimated at summarySpanBytes for each span of its block, and at least leastSummaryBytes.
 	summarySpanBytes, leastSummaryBytes = 1, 64 << 10
 )
@@ -64,6 +67,8 @@ type Lookahead struct {
 	isCold    bool           // the query has sent requests, so it may lack columns of a block whose index it has
 	idle      map[int32]bool // sources of which nothing had to be requested
 
+	freshBytes uint64 // see freshIndexBytes
+
 	mu     sync.Mutex
 	blocks map[int32]*aheadBlock
 	weight int // of the blocks that were not passed yet
@@ -76,6 +81,7 @@ type aheadBlock struct {
 	passed atomic.Bool
 	// filterFirst means that the sections are requested only if the value filter does not rule the block out.
 	filterFirst bool
+	isFresh     bool
 }
 
 // NewLookahead returns a Lookahead, which the caller must stop. It does nothing for a query that is explained, because
@@ -156,11 +162,11 @@ func (l *Lookahead) RequestHeaders(sources []int32, needs func(source int32) Nee
 		if part := l.remote(i); part != nil && part.Block().LacksHeader() {
 			n := needs(i)
 			if l.requestSummary(part, n); n.Sections != 0 {
-				list = append(list, &aheadBlock{Needs: n, part: part})
+				list = append(list, &aheadBlock{Needs: n, part: part, isFresh: l.isFresh(i)})
 			}
 		}
 	}
-	planHeaders(list)
+	l.planHeaders(list)
 	for _, b := range list {
 		l.run(func(ctx context.Context) { _, _ = b.part.Block().Header(ctx) }) // the query meets an error itself
 	}
@@ -181,14 +187,26 @@ func (l *Lookahead) requestSummary(of *block.Part, n Needs) {
 	}
 }
 
-func planHeaders(list []*aheadBlock) {
+func (l *Lookahead) planHeaders(list []*aheadBlock) {
 	var bytes uint64
 	for _, b := range list {
 		bytes += b.part.Block().IndexBytes()
 	}
 	for _, b := range list {
+		size := b.part.Block().IndexBytes()
+		if b.isFresh && b.Sections != 0 && b.Filter == nil && l.freshBytes+size <= freshIndexBytes {
+			l.freshBytes += size
+			b.part.Block().PlanHeader(block.ScanSections, true)
+		}
 		b.part.Block().PlanHeader(b.Sections, bytes <= block.WholeIndexBytes && !b.filterFirst)
 	}
+}
+
+// isFresh reports whether a block is too new for edge deltas, and perhaps for the other objects that save queries from
+// comparing blocks. The queries of one page then come back for one section of its index after the other.
+func (l *Lookahead) isFresh(i int32) bool {
+	age := l.s.began.Sub(time.Unix(0, int64(l.s.Sources[i].Bounds.MinStart)))
+	return l.s.SavesRoundTrips() && l.s.StaysOnDisk(i) && age >= 0 && age < corrections.MinAge
 }
 
 // Request starts on as many of some sources as there is room for, in their order. It returns the index of the first that
@@ -226,7 +244,7 @@ func (l *Lookahead) Request(sources []int32, needs func(source int32) Needs) (fi
 		l.blocks[i], l.weight = b, l.weight+b.weight
 		list, first = append(list, b), min(first, k)
 	}
-	planHeaders(list)
+	l.planHeaders(list)
 	for _, b := range list {
 		if l.requestSummary(b.part, b.Needs); b.Sections != 0 || b.Columns != nil {
 			l.run(func(ctx context.Context) { _ = l.request(ctx, b) }) // the query meets an error itself
@@ -242,7 +260,7 @@ func (l *Lookahead) plan(i int32, needs func(source int32) Needs) *aheadBlock {
 		return nil
 	}
 	src := &s.Sources[i]
-	b := &aheadBlock{Needs: needs(i), part: part, weight: 1}
+	b := &aheadBlock{Needs: needs(i), part: part, weight: 1, isFresh: l.isFresh(i)}
 	b.Sections = part.Block().MissingSections(b.Sections)
 	// Which values a block has decides what is requested of it, and shows in the statistics.
 	if s.hidesValuesOf(src.Entry.ID) {

@@ -29,6 +29,7 @@ type Owner struct {
 	indexed [][]uint64     // hashes of traces in indexed blocks; Owners.moved overrides them
 	others  []uint64       // hashes of the other traces
 	sources map[int32]bool // each trace is in at least one of them
+	holders map[int32]bool // all sources that have one of the traces
 }
 
 // Owners are the owners of the split traces that have a fragment in some time range.
@@ -114,13 +115,14 @@ func (o *Owners) add(blocks []*snapshot.Part, live liveFragments, digest uint64)
 	last = s.PartsOf(last.Source)[0]
 	owner := o.Of[last]
 	if owner == nil {
-		owner = &Owner{Part: last, Starts: last.Starts, sources: map[int32]bool{}}
+		owner = &Owner{Part: last, Starts: last.Starts, sources: map[int32]bool{}, holders: map[int32]bool{}}
 		o.Of[last] = owner
 	}
 	where := uint64(0)
 	for _, p := range parts {
 		where += o.digest(p)
 		owner.Starts = owner.Starts.With(p.Starts)
+		owner.holders[p.Source] = true
 		if p != first { // the owner alone is not enough, because two traces may have the same hash
 			owner.sources[p.Source] = true
 		}
@@ -139,6 +141,9 @@ func (o *Owner) Len() int {
 	}
 	return n
 }
+
+// Holders returns the sources that have fragments of the owner's traces, in ascending order.
+func (o *Owner) Holders() []int32 { return slices.Sorted(maps.Keys(o.holders)) }
 
 // liveFragments returns the split traces of live sources, by hash. It uses the times of each trace
 // and not those of its batch. Otherwise the late spans of a block, which lie in batches of a later

@@ -45,6 +45,8 @@ type Joining struct {
 	Assembled func(ctx context.Context, src storage.Source) error
 	// Fields are read together with those that the join needs. Others are read on demand.
 	Fields []storage.Field
+	// Ahead are requested from a bucket together with Fields, so that reading them on demand takes no round trip.
+	Ahead []storage.Field
 }
 
 // Join joins the fragments of traces that Split.Locate has located. Each span is in the result
@@ -142,7 +144,7 @@ func (s *Set) openFragments(ctx context.Context, list []split.Trace, how *Joinin
 // but lie in nearly every batch, so it reads excerpts and not whole batches.
 func (v View) excerptFragments(ctx context.Context, ordinals []uint32, how *Joining) ([]join.Fragment, error) {
 	fields, found := slices.Concat(join.Fields, how.Fields), make(map[snapshot.Place]join.Fragment, len(ordinals))
-	err := v.eachOf(ctx, ordinals, fields, func(n int, b storage.Batch, traces []uint32) error {
+	err := v.eachOf(ctx, ordinals, slices.Concat(fields, how.Ahead), func(n int, b storage.Batch, traces []uint32) error {
 		snapshot.Expect(ctx, func() int64 { // the estimate for parent IDs includes the span IDs
 			return b.Bytes(storage.Field{Of: storage.OfParentID}) + b.Bytes(storage.Field{Of: storage.OfStart})
 		})
