@@ -14,6 +14,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
@@ -134,7 +135,7 @@ func (a *answer) addCompleteness(c *storage.Completeness) {
 func (a *answer) addTruncation(reasons ...string) {
 	for _, why := range reasons {
 		if why != "" {
-			a.Lacks.Add(findings.Lack{Kind: findings.LackTruncated, Text: why})
+			a.Lacks.Add(findings.Lack{Kind: findings.LackTruncated, Text: strings.TrimSuffix(why, ".")}) // lacks are clauses
 		}
 	}
 }

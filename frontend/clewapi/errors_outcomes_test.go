@@ -109,6 +109,7 @@ func TestOutcomesOfManyOperationsKeepErrorsSmall(t *testing.T) {
 		l.chain(0, false, answering(served(fmt.Sprint("s", i%services), letters.Replace(fmt.Sprint("/", i/services))), 404))
 	}
 	l.Push("shop", true)
+	l.lacks = "errors are in no group"
 	for _, rule := range []string{"* | 404 => failed", "GET /* | 404 => failed"} {
 		l.configure(nil, []string{rule})
 		found := askRoles[errorsAnswer](l, "errors", "before", "0s")
@@ -119,6 +120,7 @@ func TestOutcomesOfManyOperationsKeepErrorsSmall(t *testing.T) {
 			}
 		}
 	}
+	l.lacks = ""
 	l.configure(nil, []string{"* | 404 => failed"})
 	l.want("the page", l.page("s0").Outcomes.Failed, `(span:outcome = "failed" || (span:outcome = "refused" && span:code = 404))`)
 }
