@@ -1,1 +1,0 @@
-import{To as e}from"./index-kRn3bVDb.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};

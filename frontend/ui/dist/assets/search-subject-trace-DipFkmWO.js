@@ -1,1 +1,0 @@
-import{Di as e,Es as t,Ti as n,zs as r}from"./index-kRn3bVDb.js";function i({of:{outcome:i,status:a}}){if(i===`failed`)return r(`span`,{class:`badge error`},r(t,{name:`error`}),`Failed `,a);let o=n(i);return o?r(`span`,{class:`badge plain`,title:e[o].meaning},e[o].title,` `,a):a?r(`span`,{class:`badge plain`,title:`Status of the request`},a):null}export{i as t};
