@@ -266,12 +266,14 @@ func (a shopAPI) asIfSelected(answer any, name string) {
 				v["alertEnvironment"] = name
 			}
 		}
-		if text, ok := v["query"].(string); ok {
-			q, err := traceql.Parse(text)
-			if err != nil {
-				a.t.Fatal(err)
+		for _, member := range []string{"query", "urlQuery"} {
+			if text, ok := v[member].(string); ok {
+				q, err := traceql.Parse(text)
+				if err != nil {
+					a.t.Fatal(err)
+				}
+				v[member] = q.InEnvironment(name).String()
 			}
-			v["query"] = q.InEnvironment(name).String()
 		}
 		a.asIfSelected(slices.Collect(maps.Values(v)), name)
 	}
