@@ -47,3 +47,30 @@ func TestOneWordForEachThing(t *testing.T) {
 		})
 	}
 }
+
+// releaseRow matches a row of the table of releases in upgrade.md.
+var releaseRow = regexp.MustCompile(`(?m)^\| (\d+\.\d+\.\d+) \| [0-9a-f]{7,} \|`)
+
+// TestOnlyUpgradeNamesReleases keeps the manual to the present product.
+func TestOnlyUpgradeNamesReleases(t *testing.T) {
+	const upgrade = "docs/upgrade.md"
+	var numbers []string
+	for _, m := range releaseRow.FindAllStringSubmatch(read(t, upgrade), -1) {
+		numbers = append(numbers, regexp.QuoteMeta(m[1]))
+	}
+	if len(numbers) < 6 {
+		t.Fatalf("only %d releases found in %s", len(numbers), upgrade)
+	}
+	named := regexp.MustCompile(`(?:^|[^\d.])(` + strings.Join(numbers, "|") + `)\b`)
+	for _, p := range pages(t) {
+		isAtTop := !strings.Contains(p.name, "/")
+		if p.name == upgrade || p.name == changelog || !p.inManual() && !isAtTop {
+			continue
+		}
+		for _, l := range p.lines {
+			if m := named.FindStringSubmatch(l.text); m != nil {
+				t.Errorf("%s:%d: say what holds for release %s in %s", p.name, l.no, m[1], upgrade)
+			}
+		}
+	}
+}
