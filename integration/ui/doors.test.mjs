@@ -82,7 +82,7 @@ async function pagesWithCounts() {
 const countedLinks = () => page.locator('main a[data-count]').evaluateAll((links) => links.map((a) => {
   const { pathname, searchParams } = new URL(a.href);
   const part = a.closest('section, header')?.querySelector('h1, h2')?.textContent;
-  const isEstimate = searchParams.has('unit', 'blocks') && a.previousSibling?.textContent === 'about ';
+  const isEstimate = searchParams.has('harm') || searchParams.has('unit', 'blocks') && a.previousSibling?.textContent === 'about ';
   const kind = JSON.stringify([part, pathname, searchParams.get('kind'), searchParams.get('role'), searchParams.get('having'), [...searchParams.keys()]]);
   return { href: a.href, count: Number(a.dataset.count), text: a.textContent, isEstimate, kind };
 }));
@@ -100,7 +100,7 @@ test('every counted link leads to as many spans', async (t) => {
   for (const address of addresses) {
     await visit(`${clew.ui}${basePath}${address}&lookback=1h`);
     await page.locator('main a[data-count]').first().waitFor({ timeout: 20_000 }).catch(() => wrong.push(`${address} has no counted link`));
-    if (address.startsWith('/incident')) await link(/^[\d\s]+$/, region('Numbers').locator('div', { hasText: /(Failed|Slow) requests( found in traces.*)?\d/ })).waitFor();
+    if (address.startsWith('/incident')) await link(/^about [\d\s]+$/, region('Numbers').locator('div', { hasText: /^(Failed|Slow) requests/ })).waitFor();
     await settled();
     const links = await countedLinks();
     const chosen = process.env.CLEW_EFFORT === 'soak' ? links : [...new Map(links.toReversed().map((l) => [l.kind, l])).values()];
@@ -112,7 +112,7 @@ test('every counted link leads to as many spans', async (t) => {
       const found = await page.evaluate(() => ({ count: Number(document.querySelector('[data-counted]')?.dataset.counted), rows: document.querySelectorAll('a.trace-row').length }));
       // The notifier takes messages in batches, which only span links connect with their queues.
       const isBatch = /service=notifier&side=consumers/.test(href) && (await page.getByText('One span can handle several messages').isVisible());
-      // Such a number promises no bound, so usage.test.mjs follows the same links where they are exact.
+      // Such a number promises no bound. usage.test.mjs follows the links to blocks where they are exact.
       const isExplained = isEstimate && (await page.getByText(/^The link said .*estimate/).isVisible());
       if (!isBatch && ((found.count !== count && !isExplained) || found.rows === 0)) wrong.push(`${address}: ${count} leads to ${found.count} spans and ${found.rows} traces: ${href}`);
     }
@@ -301,7 +301,7 @@ describe('five questions take at most three steps from the start page', () => {
   });
 
   test('what happened last night?', async () => {
-    await steps(follow('Incidents', page.getByRole('navigation', { name: 'Main' })), follow(/pg-reviews/, page.locator('.past')));
+    await steps(follow('Incidents', page.getByRole('navigation', { name: 'Main' })), follow(/requests to edge/, page.locator('.past .incident-row', { hasText: 'pg-reviews' })));
     assert.match(await words(region('Summary')), /^Ended/);
     const numbers = await words(region('Numbers'));
     // For 20 minutes, nine in ten of these calls failed.

@@ -39,7 +39,10 @@ async function inspect(name) {
 // The demo's incidents began 35 and 20 minutes ago.
 const late = { lookback: '15m', environment: 'production' };
 const region = (name) => page.getByRole('region', { name, exact: true });
-const incident = (title) => region('Incidents').getByRole('article').filter({ has: page.getByRole('link', { name: new RegExp(`${title}.* since `) }) });
+/** The open incident that blames something. Its title only names the entry that suffers. */
+const incident = (blamed) => region('Incidents').getByRole('article')
+  .filter({ has: page.getByRole('link', { name: / since / }) })
+  .filter({ has: page.locator('.finding-lines, .finding-cause', { hasText: blamed }) });
 const listedAs = (service, text) => region('Services').getByRole('row', { name: new RegExp(`^${service} `) }).getByText(text).waitFor();
 
 test('in a range that begins after the incidents, every page shows them with their alerts', async () => {
@@ -69,15 +72,15 @@ test('a card keeps its callers and its deployment after its start has left the r
 });
 
 test('a card selects no environment, and the next page offers that of the incident', async () => {
-  for (const title of ['cart', 'pg-catalog']) {
+  for (const blamed of ['cart', 'pg-catalog']) {
     await go('services');
-    await incident(title).getByRole('heading', { name: 'in production' }).waitFor();
-    const selecting = await incident(title).locator(':is(.next-steps, .affected) a[href*="environment=production"]').allInnerTexts();
+    await incident(blamed).getByRole('heading', { name: 'in production' }).waitFor();
+    const selecting = await incident(blamed).locator(':is(.next-steps, .affected) a[href*="environment=production"]').allInnerTexts();
     assert.deepEqual(selecting.filter((text) => text !== 'Create alert'), []);
-    await incident(title).locator('.primary').click();
+    await incident(blamed).locator('.primary').click();
     const note = page.getByText('This page counts all environments.');
     await note.waitFor();
-    if (title === 'cart') await inspect('all-environments');
+    if (blamed === 'cart') await inspect('all-environments');
     await note.getByRole('button', { name: 'Only calls in production' }).click();
     await note.waitFor({ state: 'detached' });
     assert.equal(param('environment'), 'production');
@@ -126,7 +129,7 @@ test('an alert and an incident are muted where they are shown, and nothing else 
   await tag(slowRule());
   if (process.env.PICTURES) await inspect('muted-alerts');
   await tab('Incidents');
-  await region('Ongoing').getByRole('link', { name: /AddItem/ }).first().click();
+  await region('Ongoing').locator('.incident-row', { hasText: 'AddItem' }).getByRole('link').first().click();
   await press('Mute', page);
   await page.getByRole('dialog').getByText('All incidents of cart in production').waitFor();
   if (process.env.PICTURES) await inspect('muted-dialog');
@@ -288,7 +291,7 @@ test('a service has its colour in Explore, whatever the measure', async () => {
 });
 
 test('the start page says each thing once, and leads to callers, objectives and what a failed span logged', async () => {
-  const card = page.getByRole('article').filter({ has: page.getByRole('heading', { name: 'AddItem' }) });
+  const card = incident('AddItem');
   await go('services');
   await card.waitFor();
   await inspect('start');
@@ -327,7 +330,7 @@ test('"Create alert" on a card watches the calls of its incident, and would have
   t.after(() => page.unrouteAll({ behavior: 'ignoreErrors' }));
   for (const [card, watched, measure] of [['pg-catalog', /pg-catalog/, /^Duration p\d\d$/], ['cart', /AddItem/, /^Error ratio$/]]) {
     await go('services');
-    await page.getByRole('article').filter({ has: page.getByRole('heading', { name: card }) }).first().getByRole('link', { name: 'Create alert' }).click();
+    await incident(card).getByRole('link', { name: 'Create alert' }).click();
     assert.match(await page.locator('.alert-editor pre').textContent(), watched);
     assert.match(await page.locator('.alert-choices label:has(:checked)').innerText(), measure);
     assert.equal(await page.getByRole('main').getByLabel('Environment', { exact: true }).inputValue(), 'production');
