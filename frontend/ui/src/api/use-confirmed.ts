@@ -12,5 +12,5 @@ export function useConfirmed<T extends { unconfirmed?: boolean }>(request: strin
     return get(signal, true);
   });
   // An older confirmed answer stays during a refresh, or else ended trouble would turn red each time.
-  return isUnconfirmed && whole.state === 'loaded' && !whole.outdated ? { ...whole, stale: quick.stale, again: quick.again } : quick;
+  return isUnconfirmed && whole.state === 'loaded' && !whole.outdated ? { ...whole, stale: quick.stale || whole.stale, again: quick.again } : quick;
 }
