@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -27,9 +28,19 @@ func UseHugePages(memoryLimit int64) {
 	hugePagesOnce.Do(func() { adviseHugePages(min(maxKeptHeap, cmp.Or(memoryLimit, math.MaxInt64)/8)) })
 }
 
-// adviseHugePages has the runtime map some more heap, which it keeps mapped with the advice. No page is touched.
+// adviseHugePages has the runtime map some more heap, which it keeps mapped with the advice.
+//
+// The runtime zeroes all of an object if any of its pages was used before. So a first object reaches beyond all such
+// pages, and the second, which is much larger, touches none.
 func adviseHugePages(bytes int64) {
-	// It fails if the kernel has no such pages, or if the bytes are too few to begin on a page.
-	_ = unix.Madvise(make([]byte, bytes), unix.MADV_HUGEPAGE)
-	debug.FreeOSMemory()
+	defer debug.FreeOSMemory()
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection would free the first object
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	const page = 64 << 10 // the largest, so that the objects adjoin
+	first := min(int64(stats.HeapSys+stats.StackSys+stats.GCSys), bytes) / page * page
+	for _, size := range []int64{first, bytes - first} {
+		// It fails if the kernel has no such pages, or if the bytes are too few to begin on a page.
+		_ = unix.Madvise(make([]byte, size), unix.MADV_HUGEPAGE)
+	}
 }

@@ -3,7 +3,9 @@ package heap
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -47,4 +49,31 @@ func TestLaterObjectsMayHaveHugePages(t *testing.T) {
 		}
 	}
 	t.Error("no object lies in the range with the advice")
+}
+
+// The heap may end with pages that were used and are free again. Only a new process has no other large gaps.
+func TestAdviceMakesLittleResident(t *testing.T) {
+	const inChild, advised = "CLEW_TEST_NEW_HEAP", 512 << 20
+	if os.Getenv(inChild) == "" {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), inChild+"=1")
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return
+	}
+	runtime.GC() // its workers would otherwise get their memory behind the object
+	debug.SetGCPercent(-1)
+	runtime.KeepAlive(make([]byte, 16<<20))
+	runtime.GC()
+	adviseHugePages(advised)
+	status, err := os.ReadFile("/proc/self/status")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	var peakKiB int
+	if _, err := fmt.Sscan(rest, &peakKiB); err != nil || peakKiB<<10 > advised/2 {
+		t.Errorf("%d KiB were resident: %v", peakKiB, err)
+	}
 }
