@@ -33,6 +33,7 @@ func TestPreviewOfRedactionNamesRetentionRules(t *testing.T) {
 		{`{ link.hold = 1 } >> { }`, 90 * day, "link.hold", "end the protection"},
 		{`{ instrumentation.hold = 1 }`, 90 * day, ".hold", "end the protection"},
 		{`{ parent.span.hold = 1 }`, 90 * day, ".hold", "end the protection"},
+		{`{ trace.hold = "1" }`, 90 * day, "span.hold", "end the protection"},
 		{`{ } | max(span.amount) > 100`, 90 * day, ".amount", "end the protection"},
 		{`{ tag("hold", "yes") }`, 90 * day, "span.hold", "end the protection"},
 		{`{ span:operation = "GET /pay" }`, 90 * day, ".http.route", "end the protection"},

@@ -172,7 +172,7 @@ const stringLiteral = `(?:"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|` + "`[^`]*`)"
 
 var (
 	separators = regexp.MustCompile(`[^a-zA-Z0-9]+`)
-	scope      = regexp.MustCompile(`^(parent\.)?((span|resource|event|link|instrumentation)?\.)?`)
+	scope      = regexp.MustCompile(`^(parent\.)?((span|resource|event|link|instrumentation|trace)?\.)?`)
 )
 
 // asLabel returns the same text for an attribute's key and for its PromQL label.

@@ -173,6 +173,7 @@ func TestEraseChangesOnlyWhatIsDeleted(t *testing.T) {
 		query, want string
 	}{
 		{ann, "{ .user.id=`ann` && name = \"ann\" } | rate()", `{ .user.id="***" && name = "ann" } | rate()`},
+		{ann, `{ trace.user.id = "ann" || .trace.user.id = "ann" } | rate()`, `{ trace.user.id = "***" || .trace.user.id = "ann" } | rate()`},
 		{ann, `sum(rate(m{user_id!='ann'}[5m]))`, `sum(rate(m{user_id!="***"}[5m]))`},
 		{ann, `{ has("ann") || tag("user.id", "ann") || span."user.id" = "ann" } | rate()`, `{ has("***") || tag("user.id", "***") || span."user.id" = "***" } | rate()`},
 		{ann, `{ .user.id = "anna" || .owner = "ann" } | rate()`, ""},
