@@ -1,7 +1,10 @@
 package querygrpc
 
 import (
+	"slices"
+
 	"github.com/clewtrace/clew/internal/engine/call"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -28,8 +31,25 @@ const (
 	ledSuffix   = "LedShard" // it is a shard without live spans, or a scan that is too large for one querier
 )
 
+// withTraceScope follows the name of a kind if the query has a field trace.KEY. Release 0.6.0 would fail with a syntax
+// error. It lacks these methods, so another querier is asked instead.
+const withTraceScope = "WithTraceScope"
+
+func hasTraceScope(c call.Call) bool {
+	var fields []*traceql.Field
+	if f := c.Kind.FieldsOf(c.Request); f.Query != nil {
+		fields = traceql.Fields(*f.Query)
+	} else if f.Filter != nil {
+		fields = traceql.Fields(*f.Filter)
+	}
+	return slices.ContainsFunc(fields, func(f *traceql.Field) bool { return f.Scope == traceql.ScopeTrace })
+}
+
 // methodOf returns the name under which a call is sent, without a suffix.
 func methodOf(c call.Call) string {
+	if hasTraceScope(c) {
+		return c.Kind.Method() + withTraceScope
+	}
 	for _, v := range variants {
 		if v.kind == c.Kind && v.applies(c.Request) {
 			return v.method
@@ -41,6 +61,9 @@ func methodOf(c call.Call) string {
 // servedKinds returns the kind of each method, by its name without a suffix.
 func servedKinds() map[string]call.AnyKind {
 	kinds := call.Defined()
+	for name, kind := range call.Defined() {
+		kinds[name+withTraceScope] = kind
+	}
 	for _, v := range variants {
 		kinds[v.method] = v.kind
 	}

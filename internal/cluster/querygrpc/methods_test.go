@@ -46,7 +46,8 @@ func (w *watched) NewStream(ctx context.Context, d *grpc.StreamDesc, method stri
 	return w.ClientConn.NewStream(ctx, d, method+w.suffix, opts...)
 }
 
-// TestMethodsOfRelease checks that calls are sent and served under the names that release 0.6.0 uses for them.
+// TestMethodsOfRelease checks that calls are sent and served under the names that release 0.6.0 uses for them,
+// unless it cannot parse them.
 func TestMethodsOfRelease(t *testing.T) {
 	served, _ := querygrpctest.Serve(t, countsNothing{})
 	conn := &watched{ClientConn: served}
@@ -68,6 +69,9 @@ func TestMethodsOfRelease(t *testing.T) {
 		{count("{ } | rate() with (extrapolate=false)"), "CountMetrics"},
 		{count("{ } | rate() with (extrapolate=true)"), "CountWeightedMetrics"},
 		{count("({ } | rate()) / ({ } | count_distinct_over_time(.user)) with (extrapolate=true)"), "CountDistinctMetrics"},
+		{count("{ } | count_distinct_over_time(.trace.user)"), "CountDistinctMetrics"},
+		{count("{ } | count_distinct_over_time(trace.user)"), "CountMetricsWithTraceScope"},
+		{count("{ } | rate() by (trace.user) with (extrapolate=true)"), "CountMetricsWithTraceScope"},
 		{rollUp(rollups.Request{By: rollups.ByAll | rollups.ByOperation}), "Rollups"},
 		{rollUp(rollups.Request{Environment: new("")}), "RollupsWithEnvironments"},
 		{rollUp(rollups.Request{By: rollups.ByEnvironment}), "RollupsWithEnvironments"},
