@@ -88,7 +88,7 @@ test('the file keeps names as text', async () => {
   await open('/service?name=cart&tab=customers');
   const withoutP95 = (await downloaded()).map((line) => line.replace(/,0\.\d+$/, ''));
   assert.deepEqual(withoutP95, [
-    '\ufeff"customer.id","requests","failures","=""p95 (seconds)"""', '"acme",7,0', '"=""007""",6,0', '"=""=1+1""",5,0', '"two\nlines",4,0',
+    '\ufeff"customer.id","requests","failures","p95_seconds"', '"acme",7,0', '"=""007""",6,0', '"=""=1+1""",5,0', '"two\nlines",4,0',
     '"say ""hi"" \\ <b>now</b>",3,0', `"${oddNames[1]}",2,0`, `"${oddNames[2]}",1,1`, '"Without a customer",1,0', '',
   ]);
 });

@@ -7,7 +7,7 @@ const fieldOf = (file: string): string | undefined => /^\ufeff"((?:[^"]|"")*)"\r
 
 test('what a spreadsheet would run or convert is a formula that has only that text', () => {
   for (const name of [
-    '=1+1', '+49 30 1234', '-5', '@SUM(A1)', ' =1', '=cmd|"/c calc"!A1', '"&A1&"', '＝1', '007', '12345678901234567890', '1e5', '1,5', '50%', '$5', '(5)',
+    '=1+1', '+49 30 1234', '-5', '@SUM(A1)', '_1', '=A_1', ' =1', '=cmd|"/c calc"!A1', '"&A1&"', '＝1', '007', '12345678901234567890', '1e5', '1,5', '50%', '$5', '(5)',
     '2027-01-09', '1/2', '12:30', 'MAR-1', 'Sep 2', 'März 3', 'true', 'FALSE', '#N/A', "'quoted", '',
   ]) {
     assert.equal(/^="((?:[^"]|"")*)"$/.exec(fieldOf(csvOf([[name]])) ?? '')?.[1].replaceAll('""', '"'), name);
@@ -15,7 +15,7 @@ test('what a spreadsheet would run or convert is a formula that has only that te
 });
 
 test('words stay as they are', () => {
-  for (const name of ['acme', 'Müller, Söhne; "AG"', '北京', 'خدمة', 'two\nlines', 'line 1\r\n=2', `a${'1'.repeat(300)}`]) assert.equal(fieldOf(csvOf([[name]])), name);
+  for (const name of ['acme', 'p95_seconds', 'cus_4711', 'ann7@example.com', 'Müller, Söhne; "AG"', '北京', 'خدمة', 'two\nlines', 'line 1\r\n=2', `a${'1'.repeat(300)}`]) assert.equal(fieldOf(csvOf([[name]])), name);
 });
 
 test('what no formula can hold begins with an apostrophe', () => {

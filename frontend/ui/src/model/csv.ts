@@ -8,7 +8,8 @@ const quoted = (text: string): string => `"${text.replaceAll('"', '""')}"`;
 /** Returns what a cell must hold for a spreadsheet to show a text as it is. */
 function keptAsText(text: string): string {
   const beginsWithLetter = /^\p{L}/u.test(text);
-  if (beginsWithLetter && !/\p{N}|^(true|false)\s*$/iu.test(text)) return text;
+  const mayBeConverted = /\p{N}|^(true|false)\s*$/iu.test(text) && !/[_@]/.test(text); // no date or amount has these two
+  if (beginsWithLetter && !mayBeConverted) return text;
   if (text.length <= longestLiteral && !/\p{Cc}/u.test(text)) return `=${quoted(text)}`;
   // No formula can hold this. Nor is it a date, so only its first character could mislead.
   return beginsWithLetter ? text : `'${text}`;

@@ -13,7 +13,7 @@ function fileOf(list: CustomerList): string {
     (list.estimatedFrom || list.approximate) && 'The numbers are estimates',
   ].filter(Boolean);
   return csvOf([
-    [list.attribute, 'requests', ...(isRated ? ['failures', 'p95 (seconds)'] : [])],
+    [list.attribute, 'requests', ...(isRated ? ['failures', 'p95_seconds'] : [])],
     ...list.customers.map((c) => row(c)),
     ...(list.unnamed ? [row(list.unnamed, 'Without a customer')] : []),
     ...(notes.length > 0 ? [[notes.join('. ')]] : []),
