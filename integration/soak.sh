@@ -98,6 +98,8 @@ campaigns() {
     'go test -count 1 -timeout 60m -v -run "NoGap|Away|DiskFull|BitFlips" ./integration'
   $1 memory 'heavy queries under a hard memory limit' \
     'go test -count 1 -timeout 30m -v -run HeavyQueries ./integration'
+  $1 customers 'three million customers in little memory' \
+    'go test -count 1 -timeout 30m -v -run ManyCustomers ./frontend/clewapi'
   $1 cluster-oracle 'a cluster against a single process and brute force' \
     'go test -count 1 -timeout 60m -v -run ClusterOracle ./integration/system'
   $1 faults 'a cluster under load with injected faults' \
