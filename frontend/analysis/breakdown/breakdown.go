@@ -27,6 +27,8 @@ import (
 	"fmt"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
@@ -107,6 +109,16 @@ type job struct {
 	traceSpans int
 }
 
+func newJob(s spans.Searcher, id tenant.ID, req Request) *job {
+	j := &job{Request: req, traceSpans: maxTraceSpans}
+	j.reader = spans.Reader{Source: s, Tenant: id, MaxTraces: req.MaxResults, OnRead: j.addCompleteness}
+	return j
+}
+
+func (j *job) addCompleteness(c *storage.Completeness) {
+	j.completeness = storage.MergeCompleteness(&j.completeness, c)
+}
+
 // Compute returns the merged call tree of the selected requests.
 func Compute(ctx context.Context, s spans.Searcher, id tenant.ID, req Request) (*Answer, error) {
 	ctx, done := memory.Step(ctx)
@@ -114,10 +126,8 @@ func Compute(ctx context.Context, s spans.Searcher, id tenant.ID, req Request) (
 	if req.MaxResults > 0 {
 		req.MaxTraces = min(req.MaxTraces, maxSearches*req.MaxResults)
 	}
-	j := &job{Request: req, tree: newTree(req.MaxPaths), traceSpans: maxTraceSpans}
-	j.reader = spans.Reader{Source: s, Tenant: id, MaxTraces: req.MaxResults, OnRead: func(c *storage.Completeness) {
-		j.completeness = storage.MergeCompleteness(&j.completeness, c)
-	}}
+	j := newJob(s, id, req)
+	j.tree = newTree(req.MaxPaths)
 	samples, threshold, err := j.samples(ctx)
 	if err != nil {
 		return nil, err
@@ -155,15 +165,13 @@ func (j *job) each(ctx context.Context, s *spans.Selection, visit spans.Visitor)
 
 // samples lists the requests of each side. threshold is the duration that the slowest requests exceed.
 func (j *job) samples(ctx context.Context) (_ []*sample, threshold int64, err error) {
+	if j.Baseline != nil {
+		both, err := j.listBoth(ctx)
+		return both, 0, err
+	}
 	all, err := j.list(ctx, j.Selection, "", probeShare)
-	switch {
-	case err != nil:
-		return nil, 0, err
-	case j.Baseline != nil:
-		other, err := j.list(ctx, *j.Baseline, "", probeShare)
-		return []*sample{all, other}, 0, err
-	case j.Slowest == 0:
-		return []*sample{all}, 0, nil
+	if err != nil || j.Slowest == 0 {
+		return []*sample{all}, 0, err
 	}
 	threshold = all.threshold(j.Slowest)
 	slow := all.filter(func(r *request) bool { return r.duration > threshold })
@@ -176,4 +184,23 @@ func (j *job) samples(ctx context.Context) (_ []*sample, threshold int64, err er
 		slow, err = j.list(ctx, j.Selection, fmt.Sprintf(" | { %s > %dns }", field, threshold), slow.shareToFill())
 	}
 	return []*sample{slow, rest}, threshold, err
+}
+
+// listBoth lists the selection and the baseline at once, if there is memory for that. They often lie in different blocks,
+// and on a bucket each would wait for its own.
+func (j *job) listBoth(ctx context.Context) ([]*sample, error) {
+	both, other := make([]*sample, sides), newJob(j.reader.Source, j.reader.Tenant, j.Request)
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(memory.Of(ctx).AtOnce(sides, int64(j.listedPage())*spanBytes))
+	g.Go(func() (err error) {
+		both[selection], err = j.list(ctx, j.Selection, "", probeShare)
+		return err
+	})
+	g.Go(func() (err error) {
+		both[baseline], err = other.list(ctx, *j.Baseline, "", probeShare)
+		return err
+	})
+	err := g.Wait()
+	j.addCompleteness(&other.completeness)
+	return both, err
 }

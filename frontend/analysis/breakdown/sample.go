@@ -164,6 +164,9 @@ func (j *job) list(ctx context.Context, of Selection, more string, share float64
 	}
 }
 
+// listedPage is the number of traces that one search lists.
+func (j *job) listedPage() int { return min(2*j.MaxTraces, listedAtOnce) }
+
 // fill lists the matching traces with the smallest hashes, as many as the sample's limits allow. It starts with a
 // share of all traces, and lists a larger one if that does not fill the sample. The share affects the cost, but not
 // the result.
@@ -172,7 +175,7 @@ func (j *job) fill(ctx context.Context, s *sample, share float64) error {
 	listing := spans.Selection{
 		Query:  fmt.Sprintf("(%[1]s) !>> (%[1]s)", of.Spans),
 		Within: of.within(),
-		Page:   min(2*j.MaxTraces, listedAtOnce), SpansOfTrace: j.traceSpans,
+		Page:   j.listedPage(), SpansOfTrace: j.traceSpans,
 	}
 	if j.WholeTraces {
 		listing.Query, listing.SpansOfTrace = of.Spans.String(), 1
@@ -201,7 +204,7 @@ func (j *job) fill(ctx context.Context, s *sample, share float64) error {
 		err := j.each(ctx, &listing, add)
 		if traceql.IsMemoryError(err) && listing.SpansOfTrace >= 2*minTraceSpans { // one trace has too many requests
 			j.traceSpans /= 2
-			listing.SpansOfTrace, listing.Page, listing.Within = j.traceSpans, min(2*j.MaxTraces, listedAtOnce), of.within()
+			listing.SpansOfTrace, listing.Page, listing.Within = j.traceSpans, j.listedPage(), of.within()
 			isFull = false
 			continue
 		}
