@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -86,9 +87,29 @@ func (c *check) findCallers(ctx context.Context, p period) (*callers, error) {
 		outgoing = traffic.And(outgoing, traffic.Or(here, (&place{environments: []string{""}}).ofEnvironment()))
 	}
 	all.outgoing = outgoing
-	all.unnamed, err = all.findUnnamed(ctx)
-	all.targeted = traffic.Or(isNamedCall, all.unnamed)
-	return all, err
+	return all, nil
+}
+
+// unanswered returns the spansets of the calls to a target that meet a condition, and that no service has answered.
+func (c *callers) unanswered(condition string) string {
+	return traffic.Unanswered("{ " + traffic.And(condition, c.targeted) + " }")
+}
+
+// countUnanswered counts such calls, and sets c.targeted. It looks for the target of calls without nameFields only if
+// one is among them, because that search reads block after block if there is none.
+func (c *callers) countUnanswered(ctx context.Context, condition string) (map[target]servicemap.Activity, error) {
+	c.unnamed = "!" + isNamedCall
+	all, err := c.count(ctx, c.unanswered(condition), false)
+	c.targeted = isNamedCall
+	isUnnamed := func(to target) bool { return strings.HasPrefix(string(to), c.unnamed) }
+	if err != nil || !slices.ContainsFunc(slices.Collect(maps.Keys(all)), isUnnamed) {
+		return all, err
+	}
+	if c.unnamed, err = c.findUnnamed(ctx); err != nil {
+		return nil, err
+	}
+	c.targeted = traffic.Or(isNamedCall, c.unnamed)
+	return c.count(ctx, c.unanswered(condition), false)
 }
 
 // sampledCalls is the number of traces in which findUnnamed looks.

@@ -43,11 +43,11 @@ func (c *check) readUnreached(ctx context.Context) (*unreached, error) {
 		return nil, err
 	}
 	u.failed = traffic.And(all.outgoing, overrules.Outcome(derived.OutcomeFailed), not(isAttempt))
-	query := traffic.Unanswered("{ " + traffic.And(u.failed, all.targeted) + " }")
-	stored, err := all.count(ctx, query, false)
+	stored, err := all.countUnanswered(ctx, u.failed)
 	if err != nil || len(stored) == 0 {
 		return u, err
 	}
+	query := all.unanswered(u.failed)
 	if len(stored) <= maxGroups { // the other targets do not matter
 		all.targeted = anyTarget(slices.Sorted(maps.Keys(stored)))
 	}
