@@ -12,6 +12,23 @@ import (
 
 // This file sets the causes that no verdict shows.
 
+// withoutCallersWaits drops the waits of a service that waits longer for most of its callees, while nobody else
+// does. Its own conditions then have no other cause. Needed by TestBlameForTime.
+func (fl *fleet) withoutCallersWaits(all []*linked) []*linked {
+	return slices.DeleteFunc(slices.Clone(all), func(e *linked) bool {
+		if e.wait == nil || e.verdict != nil {
+			return false
+		}
+		with := func(is func(*linked) bool) int {
+			return tally.Count(all, func(o *linked) bool { return o.what() == Slow && o.overlaps(e.condition) && is(o) })
+		}
+		waits := with(func(o *linked) bool { return o.wait != nil && o.service == e.service })
+		callees := tally.Count(fl.services[e.service].peers, func(s *subject) bool { return s.served != nil })
+		return waits >= 2 && 2*waits > callees && with(func(o *linked) bool { return o.wait != nil && o.dependency == e.dependency }) == 1 &&
+			with(func(o *linked) bool { return o.service == e.service && o.dependency.Name == "" }) > 0
+	})
+}
+
 // link sets the causes that traces have not shown, from the service graph.
 func (g *graph) link(conditions []*linked) {
 	unexplained := func(e *linked) bool {

@@ -185,6 +185,7 @@ func (f *finder) link(ctx context.Context, fl *fleet, judged []*traced, withSpan
 		conditions = append(conditions, unlinked(e))
 	}
 	strays, conditions := linkStrays(conditions)
+	conditions = fl.withoutCallersWaits(conditions)
 	conditions = fl.anchor(conditions)
 	newGraph(fl).link(conditions)
 	fl.markPoolWaits(conditions)
