@@ -112,6 +112,9 @@ func TestJobOfAFrameworkCountsOnce(t *testing.T) {
 			failed := askRoles[spansAnswer](l, "spans", "service", "worker", "incoming", "true", "failed", "true")
 			l.want("the failed runs", failed.StoredSpans, "2")
 			l.want("edges", l.allEdges(), "[mails>worker 15/2 user>web 15/0 web>mails 15/0]")
+			if len(libraries) > 1 { // the framework retries the jobs, so its backend sees no failure
+				l.lacks = "The list lacks the failures that a framework has handled"
+			}
 			queue := askRoles[statements.Answer](l, "statements", "name", "mails", "kind", "queue")
 			l.want("the jobs with a lag", queue.Lag.Now.Calls, "15")
 			for _, s := range queue.Statements {
