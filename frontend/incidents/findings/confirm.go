@@ -3,6 +3,7 @@ package findings
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/significance"
@@ -127,7 +128,9 @@ func (f *finder) readPlace(ctx context.Context, sm *sample, e *traced) (t placeT
 	return t, err
 }
 
-// evidence returns how unlikely it is by chance that so many calls are far slower than 90 % were before.
+// evidence returns how unlikely it is by chance that so many calls are far slower than 90 % were before. If
+// they are also slower than all were before, it adds what even a heavy tail would need for that.
+// Needed by TestWebAPIInACluster.
 func (t *placeTimes) evidence() float64 {
 	if len(t.before) < changes.MinBadCalls {
 		return 0
@@ -141,7 +144,11 @@ func (t *placeTimes) evidence() float64 {
 	if len(slow) < int(suspicion.Bad) || float64(len(slow)) < minSlowed*float64(len(t.during)) {
 		return 0
 	}
-	return significance.Evidence(float64(len(slow)), float64(len(t.during)), float64(len(bad(t.before))), float64(len(t.before)))
+	sure := significance.Evidence(float64(len(slow)), float64(len(t.during)), float64(len(bad(t.before))), float64(len(t.before)))
+	for _, time := range slow {
+		sure += max(math.Log(time/max(t.before[len(t.before)-1], limit)), 0) / 2
+	}
+	return sure
 }
 
 // slowedBeyond returns the time above which a call is clearly slower than some sorted ones.
