@@ -88,20 +88,23 @@ async function inspect(what) {
 const linesIn = (part) => part.locator('.finding-lines dd').allTextContents();
 const article = (f) => panel('Incidents').getByRole('article').filter({ has: page.locator(`a[href*="/incident/${f.incidentId}"]`) });
 
-/** Opens something, and returns the lines that the server has sent for the release meanwhile. */
-async function sentLines(open, route) {
+/** Opens something, and returns the finding that the server has sent for the release meanwhile. It may have grown. */
+async function sentFinding(open, route) {
   const answered = page.waitForResponse(route);
   await open();
   const { findings, incidents } = await (await answered).json();
-  return Object.values((findings ?? incidents.map((i) => i.finding)).find((f) => f.incidentId === release.incidentId).lines);
+  return (findings ?? incidents.map((i) => i.finding)).find((f) => f.incidentId === release.incidentId);
 }
 
+const sentLines = async (open, route) => Object.values((await sentFinding(open, route)).lines);
+
 test('an open incident has its severity and the server’s three lines, and an ended one its title and its cause', async () => {
-  const sent = await sentLines(() => logIn('ann', start), /clew\/findings.*causes=true/);
+  const { lines, severity } = await sentFinding(() => logIn('ann', start), /clew\/findings.*causes=true/);
+  const sent = Object.values(lines);
   await article(release).filter({ hasNotText: 'Preliminary' }).waitFor();
   assert.deepEqual(await linesIn(article(release)), sent);
   assert.match(sent[1], /ll slow calls are on version 5\.2\.0/);
-  assert.equal(await article(release).locator('.severity').innerText(), release.severity);
+  assert.equal(await article(release).locator('.severity').innerText(), severity);
   assert.equal(await article(outage).locator('.finding-cause').innerText(), outage.lines.cause);
   assert.ok((await article(outage).boundingBox()).height < 72);
   await inspect('start');
