@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"unsafe"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // hasAdvice reports whether the kernel was asked for huge pages at an address.
@@ -55,6 +57,7 @@ func TestLaterObjectsMayHaveHugePages(t *testing.T) {
 func TestAdviceMakesLittleResident(t *testing.T) {
 	const inChild, advised = "CLEW_TEST_NEW_HEAP", 512 << 20
 	if os.Getenv(inChild) == "" {
+		effort.NoCache()
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
 		child.Env = append(os.Environ(), inChild+"=1")
 		if out, err := child.CombinedOutput(); err != nil {
