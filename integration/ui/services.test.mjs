@@ -237,14 +237,19 @@ describe('services', () => {
   test('answers stay between pages; what fails or is missing is said', async (t) => {
     const page = await open(t, '/services?start=1000000000000000&end=1000003600000000');
     await page.getByRole('heading', { name: 'No spans in this time' }).waitFor();
-    await page.route('**/api/clew/services?*', (r) => r.fulfill({ status: 503, json: { error: 'no querier answers' } }), { times: 1 });
+    // The page may ask more than once in each step, so an answer holds until the next step.
+    let answer = (r) => r.fulfill({ status: 503, json: { error: 'no querier answers' } });
+    await page.route('**/api/clew/services?*', (r) => answer(r));
     await page.getByRole('link', { name: 'Show the last 24 hours' }).click();
-    await page.getByRole('alert').getByText('No querier answers.').waitFor();
-    await page.route('**/api/clew/services?*', async (r) => r.fulfill({ response: await r.fetch(), headers: { 'Clew-Completeness': 'incomplete; planned=4; failed=1' } }), { times: 1 });
-    await page.getByRole('button', { name: 'Try again' }).click();
-    await page.getByText('1 of 4 sources').waitFor();
-    await page.getByRole('button', { name: 'Try again' }).click();
-    await page.getByText('1 of 4 sources').waitFor({ state: 'detached' });
+    const failure = page.getByRole('alert').filter({ hasText: 'No querier answers.' });
+    await failure.waitFor();
+    answer = async (r) => r.fulfill({ response: await r.fetch(), headers: { 'Clew-Completeness': 'incomplete; planned=4; failed=1' } });
+    await failure.getByRole('button', { name: 'Try again' }).click();
+    const lack = page.locator('.banner', { hasText: '1 of 4 sources' });
+    await lack.waitFor();
+    answer = (r) => r.fallback();
+    await lack.getByRole('button', { name: 'Try again' }).click();
+    await lack.waitFor({ state: 'detached' });
 
     await panel(page, 'Services').getByRole('link', { name: 'payment' }).click();
     await panel(page, 'Operations').waitFor();
