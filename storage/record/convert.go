@@ -40,13 +40,15 @@ type Notes struct {
 func (c *Converter) Notes() Notes { return c.notes }
 
 // Convert returns an ExportLogsServiceRequest as an ExportTraceServiceRequest, and counts the records that it
-// leaves out by reason. The result is valid until the next call. Equal requests give equal spans, so a retry is
-// a duplicate, unless a record has no time at all and gets now. An error means that the request is malformed.
+// leaves out by reason. The result is valid until the next call. now is the time of arrival, which a record
+// without any time gets, and by which List tells requests apart. An error means that the request is malformed.
 func (c *Converter) Convert(req []byte, keep Selection, now uint64) (spans []byte, dropped map[string]int, err error) {
 	c.ids.reset()
 	c.notes = Notes{WrongTimes: c.notes.WrongTimes[:0]}
 	c.keep, c.now, c.out, c.dropped = keep, now, c.out[:0], nil
-	_, err = c.envelope(req, 0)
+	if _, err = c.envelope(req, 0); err == nil {
+		c.ids.markShared(c.out, now)
+	}
 	return c.out, c.dropped, err
 }
 
@@ -168,7 +170,7 @@ func (c *Converter) writeSpan(r *sent, id trace.ID, kind Kind) {
 	var parent trace.SpanID
 	copy(parent[:], r.spanID)
 	at := inNanoseconds(r.timeOr(c.now), c.now)
-	own := c.ids.next(instantOf(id, parent, at), r.body)
+	own := c.ids.next(trace.RecordHash(id, parent, at))
 	if given := cmp.Or(r.time, r.observed); inWrongUnit(given) || given != 0 && given != at {
 		c.notes.WrongTimes = append(c.notes.WrongTimes, given)
 	}
@@ -187,7 +189,7 @@ func (c *Converter) writeSpan(r *sent, id trace.ID, kind Kind) {
 	if kind == Exception {
 		b = appendField(b, spanStatus, statusError)
 	}
-	c.out = b
+	c.out = appendMark(b, alone)
 }
 
 func appendEvent(b []byte, r *sent, kind Kind, at uint64) []byte {

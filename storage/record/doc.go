@@ -23,8 +23,8 @@
 //   - Records change no count of the tenant's spans, and records alone make no trace.
 //   - Neither a client nor a setting can name a companion, because tenant.Parse refuses ~. Companions get no incident
 //     detection, rules or remote write.
-//   - A retried record counts once. A record has no ID, so Clew identifies it by its content and its place in the
-//     request. copies.go says when both copies stay.
+//   - A retried record counts once. A record has no ID, so Clew identifies it by its content and the request that
+//     brought it (copies.go). Only List knows that, so a query of the companion must not count records.
 //   - A template is filled, and a line's message is found, when it is read, so its text never has a value that was
 //     dropped or redacted.
 //   - A line's exception is a copy, because queries select exception.*. It is not made from a dropped or hashed

@@ -78,6 +78,7 @@ func (r *Record) reserves(key []byte) bool {
 
 // source is what the records of a resource need of it.
 type source struct {
+	resource []byte // as trace.Identity takes it
 	origin   []byte // the originKeys, as attributes of an event
 	language []byte
 	service  string // empty if the resource names none
@@ -99,6 +100,7 @@ func sourceOf(of *trace.Resource) (s source) {
 			s.origin = appendAttribute(s.origin, originPrefix+string(key), value)
 		}
 	}
+	s.resource = of.Raw
 	s.language = languageOf(of.Raw)
 	if trace.IsUnnamed(of.Service) {
 		s.pod = podOf(of)

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -62,7 +60,9 @@ type Record struct {
 	Event []byte
 
 	id       trace.SpanID // orders the records of one time
-	stored   Kind         // the name of its span
+	mark     mark
+	scope    []byte // as trace.Identity takes it
+	stored   Kind   // the name of its span
 	severity uint64
 	source   *source
 }
@@ -79,10 +79,8 @@ func List(stored *trace.Trace) []Record {
 		sources[i] = sourceOf(&stored.Resources[i])
 	}
 	var read sent
-	seen := copies{}
 	for _, scope := range stored.Scopes {
 		logger := string(field(field(scope.Raw, 1), 1))
-		resource := xxhash.Sum64(stored.Resources[scope.Resource].Raw)
 		for i := scope.First; i < scope.End; i++ {
 			s := &stored.Spans[i]
 			event := field(s.Raw, spanEvents)
@@ -90,18 +88,16 @@ func List(stored *trace.Trace) []Record {
 				continue
 			}
 			r := Record{Span: s.Parent, Time: s.Start, Service: sources[scope.Resource].service, Scope: logger, Event: event,
-				id: s.ID, stored: Kind(s.Name()), source: &sources[scope.Resource]}
+				id: s.ID, mark: markOf(s.Raw), scope: scope.Raw, stored: Kind(s.Name()), source: &sources[scope.Resource]}
 			r.Kind = read.readStored(&r)
 			r.severity = read.severity
-			if len(read.body) == 0 || !seen.isCopy(stored.ID, &r, resource) {
-				list = append(list, r)
-			}
+			list = append(list, r)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Record) int {
 		return cmp.Or(cmp.Compare(a.Time, b.Time), slices.Compare(a.id[:], b.id[:]))
 	})
-	return list
+	return withoutCopies(list)
 }
 
 // Describe names a tenant for people. A companion appears as the log records of its tenant, so that nobody takes it

@@ -9,10 +9,12 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/plog"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 	logspb "go.opentelemetry.io/proto/otlp/logs/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -109,69 +111,134 @@ func TestRetriesAndOrder(t *testing.T) {
 	}
 }
 
+// lineForms are the places in which records may differ.
+var lineForms = map[string]func(r plog.LogRecord, line string){
+	"a text":       func(r plog.LogRecord, line string) { r.Body().SetStr(line) },
+	"JSON":         func(r plog.LogRecord, line string) { r.Body().SetStr(`{"user":"` + line + `"}`) },
+	"a map":        func(r plog.LogRecord, line string) { r.Body().SetEmptyMap().PutStr("user", line) },
+	"no body":      func(r plog.LogRecord, line string) { r.Attributes().PutStr("user", line) },
+	"an attribute": func(r plog.LogRecord, line string) { warning("login failed")(r); r.Attributes().PutStr("user", line) },
+}
+
+// convertLines returns the spans of some requests, in which each letter is a record of the same span and time.
+func convertLines(t *testing.T, form string, at pcommon.Timestamp, keep Selection, requests ...string) (fragments [][]byte) {
+	for i, letters := range requests {
+		var fill []func(plog.LogRecord)
+		for _, letter := range letters {
+			fill = append(fill, func(r plog.LogRecord) {
+				r.SetTimestamp(at)
+				lineForms[form](r, "<<"+string(letter))
+			})
+		}
+		spans, _, err := new(Converter).Convert(request(t, fill...), keep, uint64(i+1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		fragments = append(fragments, spans)
+	}
+	return fragments
+}
+
+// lettersOf returns the sorted letters of the records of convertLines.
+func lettersOf(list []Record) string {
+	var letters []byte
+	for _, r := range list {
+		_, rest, _ := bytes.Cut(r.Event, []byte("<<"))
+		letters = append(letters, rest[0])
+	}
+	slices.Sort(letters)
+	return string(letters)
+}
+
+// changeSpans returns a converted request with a change to each span.
+func changeSpans(t *testing.T, spans []byte, change func(ptrace.Span)) []byte {
+	traces, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(spans)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range traces.ResourceSpans().At(0).ScopeSpans().At(0).Spans().All() {
+		change(s)
+	}
+	if spans, err = new(ptrace.ProtoMarshaler).MarshalTraces(traces); err != nil {
+		t.Fatal(err)
+	}
+	return spans
+}
+
 func TestRecordsThatAreSentAgain(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		time     pcommon.Timestamp
-		requests []string // each letter is a line
+		requests []string
 		want     string
 	}{
 		{"a part again", 1000, []string{"ab", "b"}, "ab"},
 		{"other batches", 1000, []string{"ab", "c", "a", "bc"}, "abc"},
 		{"another order", 1000, []string{"ab", "ba"}, "ab"},
-		{"a repeated line", 1000, []string{"abb", "bb"}, "abb"},
+		{"a repeated line", 1000, []string{"abb", "bb", "b"}, "abb"},
+		{"a repeated line beside another request", 1000, []string{"bb", "a"}, "abb"},
 		{"different lines", 1000, []string{"a", "b"}, "ab"},
 		{"no time, which may be a line that is logged again", 0, []string{"ab", "ab"}, "aabb"},
 	} {
-		var requests [][]byte
-		for _, lines := range append([]string{""}, c.requests...) { // the first arrives at time 0
-			var fill []func(plog.LogRecord)
-			for _, line := range lines {
-				fill = append(fill, func(r plog.LogRecord) {
-					warning(string(line))(r)
-					r.SetTimestamp(c.time)
-				})
+		for form := range lineForms {
+			if got := lettersOf(listOf(t, convertLines(t, form, c.time, Selection{}, c.requests...)...)); got != c.want {
+				t.Errorf("%s, with %s: %q, want %q", c.name, form, got, c.want)
 			}
-			requests = append(requests, request(t, fill...))
-		}
-		list, _ := stored(t, requests...)
-		var got []byte
-		for _, r := range list {
-			got = append(got, r.Event[len(r.Event)-1]) // the body is its last field
-		}
-		if slices.Sort(got); string(got) != c.want {
-			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
 }
 
-// TestDifferentLinesStayApart changes two stored lines of one request, so that they could be taken for copies. Another
-// request has a third line of their time.
+// TestCopyInAnotherEncoding has the attributes of a copy in another order, as a block or a Collector may have them.
+func TestCopyInAnotherEncoding(t *testing.T) {
+	fragments := convertLines(t, "an attribute", 1000, Selection{}, "ab", "ab")
+	fragments[1] = changeSpans(t, fragments[1], func(s ptrace.Span) {
+		attributes := s.Events().At(0).Attributes()
+		attributes.Remove(semconv.LogBody)
+		attributes.PutStr(semconv.LogBody, "login failed")
+	})
+	if got := lettersOf(listOf(t, fragments...)); got != "ab" {
+		t.Errorf("the records are %q", got)
+	}
+}
+
+// TestRecordsWithoutMarks has a request that a release up to 0.6.0 has stored, and that is then sent again.
+func TestRecordsWithoutMarks(t *testing.T) {
+	for _, requests := range [][]string{{"abb"}, {"abb", "abb"}, {"abb", "b", "ba"}} {
+		fragments := convertLines(t, "JSON", 1000, Selection{}, requests...)
+		fragments[0] = changeSpans(t, fragments[0], func(s ptrace.Span) { s.SetFlags(0) })
+		if got := lettersOf(listOf(t, append(fragments, fragments[0])...)); got != "abb" {
+			t.Errorf("%q: the records are %q", requests, got)
+		}
+	}
+}
+
+// TestDifferentLinesStayApart removes all that tells the lines a, b and c apart. They have different positions in two
+// requests, of which one is repeated.
 func TestDifferentLinesStayApart(t *testing.T) {
-	convert := func(fill ...func(plog.LogRecord)) []byte {
-		spans, _, err := new(Converter).Convert(request(t, fill...), Selection{}, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return spans
-	}
-	login := func(user string) func(plog.LogRecord) {
-		return func(r plog.LogRecord) {
-			warning("login failed")(r)
-			r.Attributes().PutStr("user", user)
-		}
-	}
-	replace := func(spans []byte, from, to string) []byte { return bytes.ReplaceAll(spans, []byte(from), []byte(to)) }
-	repeated := convert(warning("again"), warning("again"))
-	ids := listOf(t, repeated)
-	for name, spans := range map[string][]byte{
-		"a redacted attribute": replace(convert(login("ann"), login("bob")), "bob", "ann"),
-		"a dropped member":     replace(convert(warning(`{"user":"ann"}`), warning(`{"user":"bob"}`)), "bob", "ann"),
-		"a redacted body":      replace(replace(convert(warning("ann"), warning("bob")), "bob", "ann"), "log.body", "log.gone"),
-		"the IDs of 0.6.0":     replace(repeated, string(ids[1].id[4:]), string(ids[0].id[4:])),
+	for _, c := range []struct {
+		form   string
+		keep   Selection
+		remove func(attributes pcommon.Map)
+	}{
+		{"an attribute", Selection{}, func(attributes pcommon.Map) { attributes.Remove("user") }},
+		{"a text", Selection{}, func(attributes pcommon.Map) { attributes.Remove(semconv.LogBody) }},
+		{"a text", Selection{WithoutText: true}, func(pcommon.Map) {}},
+		{"a map", Selection{}, func(attributes pcommon.Map) {
+			body, _ := attributes.Get(semconv.LogBody)
+			body.Map().Remove("user")
+		}},
 	} {
-		if list := listOf(t, spans, convert(warning("other"))); len(list) != 3 {
-			t.Errorf("%s: %d records, want 3", name, len(list))
+		fragments := convertLines(t, c.form, 1000, c.keep, "c", "xab", "xab")
+		for i := range fragments {
+			fragments[i] = changeSpans(t, fragments[i], func(s ptrace.Span) {
+				c.remove(s.Events().At(0).Attributes())
+				if isX := i > 0 && s.SpanID()[3] == 1; isX {
+					s.Events().At(0).SetName("other")
+				}
+			})
+		}
+		if list := listOf(t, fragments...); len(list) != 4 {
+			t.Errorf("%s, %+v: %d records, want 4", c.form, c.keep, len(list))
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 const (
 	spanTraceID, spanID, spanParent, spanName, spanKind = 1, 2, 4, 5, 6
 	spanStart, spanEnd, spanEvents, spanStatus          = 7, 8, 11, 15
+	spanFlags                                           = 16
 
 	eventTime, eventName, eventAttributes, eventDropped = 1, 2, 3, 4
 )
@@ -30,7 +31,7 @@ const (
 )
 
 // Wire types of protobuf.
-const wireVarint, wireFixed64, wireBytes = 0, 1, 2
+const wireVarint, wireFixed64, wireBytes, wireFixed32 = 0, 1, 2, 5
 
 // field returns the first string or message with a number, or nil.
 func field(b []byte, num uint32) []byte {
@@ -56,6 +57,17 @@ func fields(b []byte) iter.Seq[trace.Field] {
 				return
 			}
 			i = next
+		}
+	}
+}
+
+// messages yields the elements of a repeated field.
+func messages(b []byte, num uint32) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for f := range fields(b) {
+			if f.Num == num && !yield(f.Data) {
+				return
+			}
 		}
 	}
 }
@@ -127,6 +139,19 @@ func appendField[T string | []byte](b []byte, num byte, data T) []byte {
 
 func appendTime(b []byte, num byte, t uint64) []byte {
 	return binary.LittleEndian.AppendUint64(append(b, num<<3|wireFixed64), t)
+}
+
+func appendMark(b []byte, m mark) []byte {
+	return binary.LittleEndian.AppendUint32(binary.AppendUvarint(b, spanFlags<<3|wireFixed32), uint32(m))
+}
+
+func markOf(span []byte) mark {
+	for f := range fields(span) {
+		if f.Num == spanFlags {
+			return mark(f.Val)
+		}
+	}
+	return 0
 }
 
 // appendAttribute appends an attribute of an event. value is an AnyValue.

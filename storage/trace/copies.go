@@ -41,12 +41,12 @@ func (s *Span) key(of ID, service string) SpanKey {
 }
 
 // isRecord recognizes a span that stores a log record, without knowing its tenant. The first half of its ID is a position
-// in a request. The second half exceeds RecordHash by no more than that.
+// in a request. The second half is that of RecordHash.
 func (s *Span) isRecord(of ID) bool {
 	const kindInternal, maxPosition = 1, 1 << 24
 	position := binary.BigEndian.Uint32(s.ID[:])
 	return s.Kind == kindInternal && position < maxPosition && slices.Contains(recordNames[:], string(s.name)) &&
-		binary.BigEndian.Uint32(s.ID[4:])-uint32(RecordHash(of, s.Parent, s.Start)) <= position
+		binary.BigEndian.Uint32(s.ID[4:]) == uint32(RecordHash(of, s.Parent, s.Start))
 }
 
 // recordNames are the values of record.Kind.

@@ -149,7 +149,7 @@ func TestMessageBelongsToItsCode(t *testing.T) {
 func TestSpansThatAreNoCopies(t *testing.T) {
 	asRecord := func(_ ptrace.ResourceSpans, s ptrace.Span) {
 		id := pcommon.SpanID{3: 2}
-		binary.BigEndian.PutUint32(id[4:], uint32(RecordHash(ID(s.TraceID()), SpanID{}, sentStart))+1)
+		binary.BigEndian.PutUint32(id[4:], uint32(RecordHash(ID(s.TraceID()), SpanID{}, sentStart)))
 		s.SetSpanID(id)
 	}
 	for name, changes := range map[string][2]func(ptrace.ResourceSpans, ptrace.Span){
