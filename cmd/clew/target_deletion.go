@@ -86,7 +86,7 @@ func (p *process) retentionPolicy(ctx context.Context, id tenant.ID) (*retention
 // deletionAPI returns the API that accepts deletion requests.
 func (p *process) deletionAPI() *deletions.API {
 	notifyOthers := p.notifier(ring.DeletionRequested)
-	return deletions.New(p.c.Deletion, deletions.Options{Store: p.deletionStore, Unreachable: p.leftBehind, Multitenancy: p.c.Multitenancy, Logger: p.component("deletion"), Registerer: p.reg,
+	return deletions.New(p.c.Deletion, deletions.Options{Store: p.deletionStore, Clock: p.clock, Unreachable: p.leftBehind, Multitenancy: p.c.Multitenancy, Logger: p.component("deletion"), Registerer: p.reg,
 		Notify: func(id tenant.ID) {
 			if p.deleter != nil {
 				p.deleter.Notify(id)

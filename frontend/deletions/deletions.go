@@ -25,6 +25,7 @@ import (
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -42,6 +43,8 @@ const (
 type Options struct {
 	// Store returns the store, or an error that tells users why there is none.
 	Store func() (backend.Store, error)
+	// Clock is that of the store. It may be nil.
+	Clock *storeclock.Clock
 	// Notify tells the queriers that a tenant has a request. It must not block.
 	Notify func(tenant.ID)
 	// Unreachable names the copies of a tenant's data that this process knows of and Clew cannot delete. The
@@ -158,6 +161,10 @@ func (a *API) submit(ctx context.Context, c *caller, read func() (*Request, erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
+	if r.DryRun && a.o.Clock != nil { // its age counts from the time in its ID
+		behind, _ := a.o.Clock.Behind(ctx) // it cannot be created without the store either
+		r.ID = ulid.MustNewDefault(now.Add(behind))
+	}
 	if a.o.Unreachable != nil {
 		r.Unreachable = a.o.Unreachable(ctx, r.Tenant)
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -354,5 +355,18 @@ func TestSubmitRedaction(t *testing.T) {
 	l.cfg.Enabled = false
 	if _, err := call(message(2, id), a...); status.Code(err) != codes.PermissionDenied {
 		t.Errorf("while disabled: %v", err)
+	}
+}
+
+// TestDryRunWithWrongClock checks the time from which a dry run ages. It must be that of the later clock.
+func TestDryRunWithWrongClock(t *testing.T) {
+	for _, storeAhead := range []time.Duration{30 * 24 * time.Hour, -30 * 24 * time.Hour} {
+		l := newLab(t)
+		l.store.Now = func() time.Time { return time.Now().Add(storeAhead) }
+		l.o.Clock = storeclock.New(l.store, storeclock.Options{})
+		_, r := l.submit(`{"all": true, "dryRun": true}`)
+		if ahead := time.Until(r.ID.Timestamp()); (ahead - max(storeAhead, 0)).Abs() > storeclock.MaxSkew {
+			t.Errorf("the store is %v ahead, and the ID %v", storeAhead, ahead)
+		}
 	}
 }

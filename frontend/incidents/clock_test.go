@@ -41,6 +41,39 @@ func TestRetentionWithWrongClock(t *testing.T) {
 	}
 }
 
+// TestClockWasBehind corrects the machine's clock after an incident was resolved, or while it is open.
+func TestClockWasBehind(t *testing.T) {
+	const behind, day = 30 * 24 * time.Hour, 24 * time.Hour
+	for _, isResolved := range []bool{true, false} {
+		inLab(t, func(t *testing.T, l *lab) {
+			l.limits.Notify, l.cfg.HistoryInterval = false, 10*time.Minute
+			l.limits.Retention = 7 * day
+			l.store.Now = func() time.Time { return time.Now().Add(behind) }
+			stop := l.start()
+			f := outage("pay", "web")
+			l.finds(f)
+			l.after(20 * time.Minute)
+			if isResolved {
+				l.finds(ended(f))
+				l.after(time.Hour)
+			}
+			stop()
+			l.finds()
+			time.Sleep(behind)
+			l.store.Now = time.Now
+			for _, wantKept := range []bool{true, true, false} {
+				stop := l.start()
+				l.after(time.Hour)
+				if kept := strings.Contains(l.stored(), "pay"); kept != wantKept {
+					t.Errorf("resolved: %t, at %v: the incident is kept: %t", isResolved, time.Now(), kept)
+				}
+				stop()
+				time.Sleep(4 * day)
+			}
+		})
+	}
+}
+
 // TestRetentionAfterSlip loses the retention with which an incident was stored, and then sets a shorter one.
 func TestRetentionAfterSlip(t *testing.T) {
 	const day = 24 * time.Hour

@@ -32,6 +32,8 @@ type incident struct {
 	FoundSince int64 `json:"foundSince,omitempty"`
 	// Lasted is the time up to which the problem is known to have lasted.
 	Lasted int64 `json:"lasted"`
+	// Behind is the most milliseconds by which the machine's clock was behind the store's until it was resolved.
+	Behind int64 `json:"behind,omitempty"`
 	// Quiet is the first of the latest computations that did not find the problem to be ongoing.
 	Quiet int64 `json:"quiet,omitempty"`
 	// Labels are those of its latest alert, without the external ones. AlertNumber grows with each of its alerts.

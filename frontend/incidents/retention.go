@@ -2,6 +2,7 @@ package incidents
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/clewtrace/clew/storage/retention"
@@ -27,10 +28,36 @@ func (k *Keeper) applyRetention(ctx context.Context, s *state, l limits.Findings
 	return keep
 }
 
-// firstEnd returns the end of the incident that expires first, or zero if none is resolved.
+// resolvedIDs returns the IDs of the incidents that are not open.
+func (s *state) resolvedIDs() map[string]bool {
+	ids := map[string]bool{}
+	for _, r := range s.Incidents {
+		ids[r.ID] = !r.isOpen()
+	}
+	return ids
+}
+
+// noteClock sets Behind of the incidents that are open, or that a round has resolved. An open one needs it too, because it
+// may end with a date from before the clock was corrected.
+func (k *Keeper) noteClock(ctx context.Context, s *state, wasResolved map[string]bool) {
+	behind := sync.OnceValue(func() int64 {
+		d, _ := k.o.Clock.Behind(ctx) // the state cannot be saved without the store either
+		return d.Milliseconds()
+	})
+	for _, r := range s.Incidents {
+		if r.isOpen() || !wasResolved[r.ID] {
+			r.Behind = max(r.Behind, behind())
+		}
+	}
+}
+
+// agesFrom returns the end of a resolved incident by the later of both clocks.
+func (r *incident) agesFrom() int64 { return r.Until + r.Behind }
+
+// firstEnd returns the agesFrom of the incident that expires first, or zero if none is resolved.
 func (s *state) firstEnd() (first time.Time) {
 	for _, r := range s.Incidents {
-		if end := time.UnixMilli(r.Until); !r.isOpen() && r.PartOf == "" && (first.IsZero() || end.Before(first)) {
+		if end := time.UnixMilli(r.agesFrom()); !r.isOpen() && r.PartOf == "" && (first.IsZero() || end.Before(first)) {
 			first = end
 		}
 	}

@@ -98,7 +98,7 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 func (s *state) expire(now time.Time, retention time.Duration) {
 	kept := map[string]bool{}
 	for _, r := range s.Incidents {
-		kept[r.ID] = r.isOpen() || r.Until >= now.Add(-retention).UnixMilli() || r.isSent(now)
+		kept[r.ID] = r.isOpen() || r.agesFrom() >= now.Add(-retention).UnixMilli() || r.isSent(now)
 	}
 	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *incident) bool { return !kept[r.ID] && !kept[r.PartOf] })
 	if s.Dropped < now.Add(-retention).UnixMilli() {

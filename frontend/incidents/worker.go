@@ -221,6 +221,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 		}
 		before = nil
 	}
+	wasResolved := s.resolvedIDs()
 	var reached []string
 	var findErr error
 	if wanted {
@@ -231,6 +232,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 	w.applyReviews(ctx, s)
 	w.noteEvents(ctx, s)
 	s.notify(time.Now(), l, !w.unrouted)
+	w.noteClock(ctx, s, wasResolved)
 	s.expire(time.Now(), keep)
 	if err := w.save(ctx, s, before); err != nil {
 		return err

@@ -193,6 +193,10 @@ func (c *courier) newPlan(ctx context.Context, box *outbox) *plan {
 	p := &plan{courier: c, box: box, file: c.usedFile, routes: c.routesOf(c.usedFile, c.id), offer: c.inbox.get(), now: time.Now(),
 		missing: map[string]time.Time{}, claims: map[claim]time.Time{}, leftOut: map[string]bool{}}
 	p.lag = sync.OnceValue(func() time.Duration { return c.o.Clock.Lag(ctx) })
+	p.behind = sync.OnceValue(func() time.Duration {
+		d, _ := c.o.Clock.Behind(ctx) // the outbox cannot be saved without the store either
+		return d
+	})
 	return p
 }
 

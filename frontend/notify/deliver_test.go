@@ -146,6 +146,27 @@ func TestOutboxWithWrongClock(t *testing.T) {
 	})
 }
 
+// TestClockWasBehind corrects the machine's clock while a resolution waits for its receiver.
+func TestClockWasBehind(t *testing.T) {
+	inLab(t, func(l *lab) {
+		const behind = 2 * giveUpAfter
+		l.store.Now = func() time.Time { return time.Now().Add(behind) }
+		f, a := l.start(), firing("A")
+		f.offer(a)
+		l.want(time.Minute, "chat firing A")
+		l.respondWith(always(http.StatusServiceUnavailable))
+		f.offer(resolved(a))
+		l.want(time.Minute)
+		f.stop()
+
+		time.Sleep(behind)
+		l.store.Now = time.Now
+		l.respondWith(nil)
+		l.start().offer()
+		l.want(10*time.Minute, "chat resolved A")
+	})
+}
+
 func TestRetries(t *testing.T) {
 	for status, inTenMinutes := range map[int]int{400: 1, 403: 2, 404: 2, 429: 13, 503: 15} {
 		inLab(t, func(l *lab) {

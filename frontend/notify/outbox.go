@@ -52,6 +52,8 @@ type entry struct {
 	Details *receivers.Details `json:"details,omitempty"`
 	Start   int64              `json:"start"`
 	End     int64              `json:"end,omitempty"`
+	// Behind is by how many milliseconds the machine's clock was behind the store's at the end.
+	Behind int64 `json:"behind,omitempty"`
 	// Next is the key of the entry that succeeds an ended one.
 	Next string `json:"next,omitempty"`
 	// Outcome is that of its resolution. It holds no text from spans, so it outlasts Details.
@@ -83,6 +85,9 @@ type delivery struct {
 func (d *delivery) mayHaveArrived() bool { return d.Attempts > d.Missed }
 
 func (e *entry) ended() bool { return e.End != 0 }
+
+// agesFrom returns the end by the later of both clocks.
+func (e *entry) agesFrom() int64 { return e.End + e.Behind }
 
 // addDelivery adds a receiver, unless the entry has it.
 func (e *entry) addDelivery(receiver string) {

@@ -28,6 +28,7 @@ type plan struct {
 	offer  *offered // may be nil
 	now    time.Time
 	lag    func() time.Duration // storeclock.Clock.Lag, which may ask the store
+	behind func() time.Duration // storeclock.Clock.Behind, likewise
 
 	// room is how many bytes the entries of the source may still grow. addNew sets it.
 	room int
@@ -107,7 +108,7 @@ func (p *plan) forget(hasSavedOffer bool) {
 			return false
 		}
 		e.Details, e.Fingerprint = nil, ""
-		return hasSavedOffer && p.alert(e) == nil && p.passed(e.End, rememberFor)
+		return hasSavedOffer && p.alert(e) == nil && p.passed(e.agesFrom(), rememberFor)
 	})
 }
 
@@ -221,7 +222,10 @@ func (p *plan) keepLastWords(e *entry) {
 	p.room -= e.bytes()
 }
 
-func (p *plan) end(e *entry, at time.Time) { e.End = max(at.UnixMilli(), e.Start, 1) }
+func (p *plan) end(e *entry, at time.Time) {
+	e.End = max(at.UnixMilli(), e.Start, 1)
+	e.Behind = p.behind().Milliseconds()
+}
 
 // withdraw ends an entry that its source no longer offers. Nothing says that it has recovered.
 func (p *plan) withdraw(e *entry) {
@@ -295,7 +299,7 @@ func (p *plan) giveUp(e *entry) {
 	for name, d := range e.To {
 		switch {
 		case p.sending[name] == e.Key:
-		case p.passed(e.End, giveUpAfter):
+		case p.passed(e.agesFrom(), giveUpAfter):
 			p.drop(e, name, droppedExpired)
 		case !p.refused[step{e.Key, name, d.Opened}]:
 		case d.Opened:

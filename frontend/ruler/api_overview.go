@@ -270,7 +270,7 @@ func (v *view) addHistory(entries []*entryJSON, start time.Time) []episodeJSON {
 	for _, p := range slices.Backward(v.state.History) {
 		owner, name := byOwner[p.Owner], p.Labels[model.AlertNameLabel]
 		hidden := v.limited && (owner == nil || wasNarrower(owner.Objective, p.Labels) || name == notEvaluated)
-		if hidden || p.ResolvedAt.Before(start) {
+		if hidden || p.agesFrom().Before(start) {
 			continue
 		}
 		e := episodeOf(cmp.Or(p.Labels["objective"], name), "resolved", p.Labels, p.Search)

@@ -59,6 +59,38 @@ func TestStateWithWrongClock(t *testing.T) {
 	}
 }
 
+// TestClockWasBehind resolves an alert while the machine's clock is behind by more than the retention, and corrects it.
+func TestClockWasBehind(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		const day = 24 * time.Hour
+		const behind = 40 * day
+		l := newLab(t)
+		l.store.Now = func() time.Time { return time.Now().Add(behind) }
+		l.write("a.yaml", `{groups: [{name: g, rules: [{alert: Once, expr: 'minute() == 2'}]}]}`)
+		_, stop := l.start(nil)
+		l.until(10)
+		stop()
+
+		l.store.Now = time.Now
+		l.write("a.yaml", `{groups: [{name: g, rules: [{alert: Never, expr: 'minute() == 60'}]}]}`)
+		began := time.Now()
+		for _, step := range []struct {
+			age  time.Duration
+			want int
+		}{{0, 1}, {29 * day, 1}, {31 * day, 0}} {
+			time.Sleep(time.Until(began.Add(behind + step.age)))
+			r, stop := l.start(nil)
+			time.Sleep(5 * time.Minute)
+			s, err := r.stateOf(t.Context(), tenant.Single)
+			must(t, err)
+			if shown := l.overview(t.Context(), r, tenant.Single).Removed; len(s.History) != step.want || len(shown) != step.want {
+				t.Errorf("after %v, %d past alerts are left, and %d are shown", step.age, len(s.History), len(shown))
+			}
+			stop()
+		}
+	})
+}
+
 // TestStateWithoutSettings starts without the configuration with which the state was kept, 40 days later.
 func TestStateWithoutSettings(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {

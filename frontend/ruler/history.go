@@ -29,7 +29,13 @@ type pastAlert struct {
 	Erased bool `cbor:",omitempty"`
 	// Outcome is set if it may not have recovered.
 	Outcome string `cbor:",omitempty"`
+	// Behind is how far the machine's clock was behind the store's. isUndated is set until that is known.
+	Behind    time.Duration `cbor:",omitempty"`
+	isUndated bool
 }
+
+// agesFrom returns when the alert was resolved, by the later of both clocks.
+func (p *pastAlert) agesFrom() time.Time { return p.ResolvedAt.Add(p.Behind) }
 
 func (p *pastAlert) bytes() int {
 	n := 128 + len(p.Owner) + len(p.Search)
@@ -70,7 +76,7 @@ func (w *worker) addToHistory(key string, resolved []alert) {
 	history := slices.Clone(w.state.History)
 	var current owners
 	for _, a := range resolved {
-		p := pastAlert{Owner: ownerOf(key), Labels: a.Labels, Search: searchOfLink(a.Link), FiredAt: a.firedAt(), ResolvedAt: time.Now()}
+		p := pastAlert{Owner: ownerOf(key), Labels: a.Labels, Search: searchOfLink(a.Link), FiredAt: a.firedAt(), ResolvedAt: time.Now(), isUndated: true}
 		p.Outcome = (&receivers.Details{Annotations: a.Annotations}).Outcome()
 		keep := true
 		if a.Unconfirmed {
@@ -94,6 +100,26 @@ func (w *worker) addToHistory(key string, resolved []alert) {
 	}
 	slices.Reverse(kept)
 	w.state.History = kept
+}
+
+// dateHistory sets Behind of the new alerts in the history. addToHistory cannot ask the store, because it holds stateMu.
+func (w *worker) dateHistory(ctx context.Context) {
+	if !slices.ContainsFunc(w.snapshot().History, func(p pastAlert) bool { return p.isUndated }) {
+		return
+	}
+	behind, isKnown := w.o.Clock.Behind(ctx)
+	if !isKnown {
+		return
+	}
+	w.stateMu.Lock()
+	defer w.stateMu.Unlock()
+	w.state.History = slices.Clone(w.state.History)
+	for i := range w.state.History {
+		if p := &w.state.History[i]; p.isUndated {
+			p.Behind = behind
+			p.isUndated = false
+		}
+	}
 }
 
 // maxHistoryRetention is the highest value of ruler.history.retention.
@@ -121,8 +147,10 @@ func (r *Ruler) historyRetention() *retention.OfEvents {
 // alerts of a state have expired.
 func (r *Ruler) historyStart(ctx context.Context, s *state) (retention.Limit, time.Time) {
 	var oldest time.Time
-	if len(s.History) > 0 {
-		oldest = s.History[0].ResolvedAt
+	for _, p := range s.History {
+		if oldest.IsZero() || p.agesFrom().Before(oldest) {
+			oldest = p.agesFrom()
+		}
 	}
 	record, keep := r.historyRetention().Apply(ctx, s.Retention, oldest)
 	return record, time.Now().Add(-keep)
@@ -136,9 +164,9 @@ func (w *worker) expireHistory(ctx context.Context, s *state) {
 		w.historyRetention().Warn(w.log, record)
 		w.reportedRetention = record
 	}
-	isExpired := func(p pastAlert) bool { return p.ResolvedAt.Before(start) }
+	isExpired := func(p pastAlert) bool { return p.agesFrom().Before(start) }
 	most := w.maxAlerts(s)
-	if record == s.Retention && (len(s.History) == 0 || most == s.MaxAlerts && !isExpired(s.History[0])) {
+	if record == s.Retention && (len(s.History) == 0 || most == s.MaxAlerts && !slices.ContainsFunc(s.History, isExpired)) {
 		return
 	}
 	w.stateMu.Lock()

@@ -36,6 +36,7 @@ func (w *worker) keepSaved(ctx context.Context, saved *duty.State) error {
 		}
 		urgent = drain(w.urgent) || urgent
 		drain(w.changed)
+		w.dateHistory(ctx)
 		s := w.snapshot()
 		if urgent || failing || !w.maySkipSave(s, time.Since(savedAt)) {
 			err := s.save(ctx, saved, w.recorder.stored())

@@ -24,7 +24,7 @@ const MaxSkew = time.Minute
 const (
 	// justWritten is the age up to which the write of another process tells the time.
 	justWritten = 5 * time.Second
-	// lagTimeout is how long Lag waits for the store, and unknownLag what it returns without an answer.
+	// lagTimeout is how long Lag and Behind wait for the store, and unknownLag what Lag returns without an answer.
 	lagTimeout, unknownLag = 5 * time.Second, 100 * 365 * 24 * time.Hour
 )
 
@@ -143,9 +143,7 @@ func (c *Clock) Lag(ctx context.Context) time.Duration { return c.LagFor(ctx, 0)
 
 // LagFor is Lag for a retention. It includes the jumps that Reading.For leaves out, and what Reading.Misdated allows for.
 func (c *Clock) LagFor(ctx context.Context, retention time.Duration) time.Duration {
-	ctx, cancel := context.WithTimeout(ctx, lagTimeout)
-	defer cancel()
-	r, err := c.Read(ctx)
+	r, err := c.readSoon(ctx)
 	if err != nil {
 		return unknownLag
 	}
@@ -160,6 +158,23 @@ func (c *Clock) LagFor(ctx context.Context, retention time.Duration) time.Durati
 		return 0
 	}
 	return min(lag, unknownLag)
+}
+
+// Behind returns how far the machine's clock is behind the store's, or 0 if it is not. Store it with a date by the
+// machine's clock, and count the age from their sum, which is the date's Stamp. It is unknown, and 0, if the store's
+// clock has never been read and the store does not answer soon.
+func (c *Clock) Behind(ctx context.Context) (behind time.Duration, isKnown bool) {
+	r, err := c.readSoon(ctx)
+	if behind = r.Store.Sub(r.Earliest); behind <= MaxSkew {
+		behind = 0
+	}
+	return behind, err == nil
+}
+
+func (c *Clock) readSoon(ctx context.Context) (Reading, error) {
+	ctx, cancel := context.WithTimeout(ctx, lagTimeout)
+	defer cancel()
+	return c.Read(ctx)
 }
 
 // Passed reports whether a time has passed by both clocks. It asks the store only if it has by the machine's.

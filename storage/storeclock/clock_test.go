@@ -56,6 +56,9 @@ func TestDisagreement(t *testing.T) {
 				if time.Since(r.Due) != lag || time.Until(r.Latest) != max(offset, 0) || r.Settled != (i == 1) || c.Offset() != offset || c.Lag(t.Context()) != lag {
 					t.Errorf("%v ahead at %v: %+v, offset %v", offset, time.Now(), r, c.Offset())
 				}
+				if behind, isKnown := c.Behind(t.Context()); behind != max(offset, 0) || !isKnown {
+					t.Errorf("%v ahead: the machine is %v behind, known: %t", offset, behind, isKnown)
+				}
 				if c.Passed(t.Context(), r.Due.Add(time.Second)) || !c.Passed(t.Context(), r.Due.Add(-time.Second)) {
 					t.Errorf("%v ahead: Passed disagrees with %+v", offset, r)
 				}
