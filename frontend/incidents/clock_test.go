@@ -47,7 +47,7 @@ func TestClockWasBehind(t *testing.T) {
 	for _, isResolved := range []bool{true, false} {
 		inLab(t, func(t *testing.T, l *lab) {
 			l.limits.Notify, l.cfg.HistoryInterval = false, 10*time.Minute
-			l.limits.Retention = 7 * day
+			l.limits.Retention = 6 * day
 			l.store.Now = func() time.Time { return time.Now().Add(behind) }
 			stop := l.start()
 			f := outage("pay", "web")
@@ -63,12 +63,12 @@ func TestClockWasBehind(t *testing.T) {
 			l.store.Now = time.Now
 			for _, wantKept := range []bool{true, true, false} {
 				stop := l.start()
-				l.after(time.Hour)
+				l.after(day + time.Hour) // the rounds of an idle tenant are rare
 				if kept := strings.Contains(l.stored(), "pay"); kept != wantKept {
 					t.Errorf("resolved: %t, at %v: the incident is kept: %t", isResolved, time.Now(), kept)
 				}
 				stop()
-				time.Sleep(4 * day)
+				time.Sleep(3 * day)
 			}
 		})
 	}

@@ -65,6 +65,7 @@ func TestClockWasBehind(t *testing.T) {
 		const day = 24 * time.Hour
 		const behind = 40 * day
 		l := newLab(t)
+		l.cfg.History.Retention = 20 * day
 		l.store.Now = func() time.Time { return time.Now().Add(behind) }
 		l.write("a.yaml", `{groups: [{name: g, rules: [{alert: Once, expr: 'minute() == 2'}]}]}`)
 		_, stop := l.start(nil)
@@ -77,7 +78,7 @@ func TestClockWasBehind(t *testing.T) {
 		for _, step := range []struct {
 			age  time.Duration
 			want int
-		}{{0, 1}, {29 * day, 1}, {31 * day, 0}} {
+		}{{0, 1}, {19 * day, 1}, {21 * day, 0}} {
 			time.Sleep(time.Until(began.Add(behind + step.age)))
 			r, stop := l.start(nil)
 			time.Sleep(5 * time.Minute)
