@@ -148,6 +148,77 @@ func TestRebuildAfterRivalDied(t *testing.T) {
 	})
 }
 
+// TestRebuildAfterWinnerWasMerged leaves all outputs of a rival that died before its commit. Those of the committed
+// job have been merged and deleted.
+func TestRebuildAfterWinnerWasMerged(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newRulesLab(t, 1, exampleRules, nil)
+		l.pushMany(1, 40)
+		l.at(5 * time.Hour)
+		l.pushMany(41, 40)
+		l.at(2 * day)
+		l.at(2*day + time.Hour)
+		rival := l.on(unpack(t, true, l.store))
+		rival.at(3*day + 2*time.Hour)
+		l.at(3*day + 2*time.Hour)
+		for _, d := range []time.Duration{3*day + 8*time.Hour, 5 * day, 5*day + time.Hour} {
+			l.at(d)
+		}
+		if rollups := slices.DeleteFunc(slices.Clone(l.blocks(thinned)), func(e *manifest.Entry) bool { return !e.RollupsOnly() }); len(rollups) != 1 {
+			t.Fatalf("the rollups of both hours are in %d blocks", len(rollups))
+		}
+		left := l.backup().withoutManifest()
+		if doubts := undecidedIn(t, left); len(doubts) > 0 {
+			t.Errorf("without a rival: %v", doubts)
+		}
+		for _, e := range rival.blocks(thinned) {
+			if e.Thinning == nil {
+				continue
+			}
+			output := rival.backup()
+			maps.DeleteFunc(output, func(key string, _ []byte) bool { return !strings.Contains(key, "/blocks/"+e.ID.String()) })
+			maps.Copy(left, output)
+		}
+		store := new(backendtest.Memory)
+		left.unpack(t, store)
+		rebuild(t, store)
+		l.on(store).checkAllRollups(l.all())
+	})
+}
+
+// TestRebuildNamesUnrecordedThinning loses the record of a commit, after the input has been deleted.
+func TestRebuildNamesUnrecordedThinning(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := dueLab(t)
+		l.at(3*day + 2*time.Hour)
+		l.at(3*day + 3*time.Hour)
+		left := l.backup().withoutManifest()
+		if doubts := undecidedIn(t, left); len(doubts) > 0 {
+			t.Errorf("with the record: %v", doubts)
+		}
+		maps.DeleteFunc(left, func(key string, _ []byte) bool { return strings.Contains(key, "/block_times/") })
+		doubts := undecidedIn(t, left)
+		if len(doubts) != len(l.blocks(thinned)) {
+			t.Errorf("without the record: %v", doubts)
+		}
+		for _, u := range doubts {
+			if !u.Kept || u.First.Sub(l.began).Abs() > time.Hour || u.Last.Sub(l.began).Abs() > time.Hour {
+				t.Errorf("the spans were sent at %v: %v", l.began, u)
+			}
+		}
+	})
+}
+
+func undecidedIn(t *testing.T, b backup) []manifest.Undecided {
+	store := new(backendtest.Memory)
+	b.unpack(t, store)
+	lists, err := manifest.Open(store, manifest.Options{})
+	noError(t, err)
+	s, err := lists.Rebuild(t.Context(), thinned, false)
+	noError(t, err)
+	return s.Undecided
+}
+
 // TestRebuildWhileOutputsAreDeleted interrupts the cleanup after a thinning that was not committed.
 func TestRebuildWhileOutputsAreDeleted(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {

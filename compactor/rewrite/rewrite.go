@@ -27,6 +27,8 @@ type Rewrite struct {
 	made    []ulid.ULID // blocks that may have objects
 	outputs []*manifest.Entry
 	ends    []func() // of the tombstone filters
+	// exclusive is set if the outputs would count twice beside those of a rival. See block.Origin.Job.
+	exclusive bool
 }
 
 // End tells deletions that the rewrite has left no objects that they do not know.
@@ -54,6 +56,7 @@ func (r *Rewrite) Write(ctx context.Context, from []*manifest.Entry, o block.Mer
 		inputs[i] = b
 	}
 	o.Tenant, o.ClusterID, o.Lineage, o.Rules, o.Scratch = rw.ID, rw.ClusterID, r.Replaced, rw.Rules(rw.ID), rw.Scratch
+	r.exclusive = !o.Origin.Job.IsZero()
 	var err error
 	if o.Origin.Ancestors, err = rw.ancestorsOf(ctx, r.Replaced); err != nil {
 		return nil, err
@@ -149,7 +152,17 @@ func (r *Rewrite) TryCommit(ctx context.Context, ops ...manifest.Op) error {
 	failpoint.Reach("merge-commit")
 	_, err := r.rw.Manifests.Commit(ctx, r.rw.ID, ops...)
 	failpoint.Reach("merge-committed")
+	if err == nil && r.exclusive {
+		r.recordCommit(ctx)
+	}
 	return err
+}
+
+// recordCommit tells a rebuild of the manifest that this job has won. After a failure, the next sweep does that.
+func (r *Rewrite) recordCommit(ctx context.Context) {
+	if err := r.rw.Manifests.BackUpCommitted(ctx, r.rw.ID, r.outputs); err != nil && ctx.Err() == nil {
+		r.rw.Logger.Warn("if the manifest is lost before the next sweep, a rebuild may not know that a compaction was committed", "tenant", r.rw.ID, "err", err)
+	}
 }
 
 // Settle deletes the outputs if err, the result of TryCommit, is not nil. It returns err.

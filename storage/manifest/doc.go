@@ -48,9 +48,10 @@
 // # Rival downsampling jobs
 //
 // A compactor that dies during downsampling leaves its outputs until a sweep deletes them, and another job may
-// downsample the same blocks. The blocks do not always show which job was committed, so a rebuild chooses by the
-// evidence in storage/manifest/rebuild_rivals.go. After a wrong choice, removed spans count twice or not at all. The
-// comment in that file lists the cases.
+// downsample the same blocks. Queries cannot recognize that rollups count a span twice, so a rebuild must choose one
+// job. A job therefore records its commit outside the manifest, in the backups of times. A job without that record is
+// dropped if its inputs can return. Otherwise the rebuild chooses by the evidence in
+// storage/manifest/rebuild_rivals.go, and reports each guess in State.Undecided.
 //
 // No trace is lost in doubt. The last output of a job says how many rows the others have, and a job that lacks some,
 // or does not say, replaces no block that may have the only copy of a trace.

@@ -24,7 +24,7 @@ var ErrExists = errors.New("a manifest already exists: confirm with --replace to
 
 // Rebuild reconstructs a lost or damaged manifest from the meta.json files of the tenant's blocks. It
 // replaces an existing manifest only if replace is set. No other process may write to the store while it
-// runs.
+// runs. The caller must report State.Undecided.
 func (m *Manifests) Rebuild(ctx context.Context, id tenant.ID, replace bool) (*State, error) {
 	return m.rebuildFrom(ctx, id, m.store, replace)
 }
@@ -101,6 +101,7 @@ type scannedBlock struct {
 	modified time.Time        // of meta.json
 	meta     *block.Meta
 	err      error // why meta is nil
+	listed   bool  // the backups of times show that it was in the manifest
 	// ancestors are those blocks in the store that its inputs have replaced.
 	ancestors []ulid.ULID
 }
@@ -137,7 +138,16 @@ func (l *tenantManifest) scanBlocks(ctx context.Context, original backend.Store)
 	// per millisecond.
 	s := &State{Version: max(uint64(time.Now().UnixMilli()), l.cached().state.Version)}
 	s.ForgottenUpTo = s.Version
+	for id, f := range blocks {
+		_, f.listed = times[id]
+	}
 	old := superseded(blocks)
+	if !l.id.IsLogs() { // no rollups count removed log records
+		s.Undecided = undecided(blocks, old)
+	}
+	for _, u := range s.Undecided {
+		l.log.Error("the rebuilt manifest may give wrong counts", "tenant", l.id, "why", u.String())
+	}
 	var coverage []block.Coverage
 	for id, f := range blocks {
 		stored := times.of(id, f.modified, original.Local())

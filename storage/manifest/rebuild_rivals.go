@@ -7,33 +7,20 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// Jobs with a common input are rivals, and at most one of them was committed. Only the manifest recorded which. A
-// missing input does not tell, and neither does age: two compactors may run their jobs at the same time.
-//
-// The blocks do not always show which job was committed. Counts can be wrong after a rebuild in these cases:
-//
-//   - The loser wrote all its outputs, and the committed rollups have been merged and deleted. The removed spans
-//     may count twice, unless a block of a winner with the same inputs is left.
-//   - A loser's rows stay, and a later thinning has removed some of those traces. They count twice.
-//   - The rollups of a later thinning look like a merge of the winner's: they are for the same rule, cover their
-//     time and count at least as many spans. An unfinished loser is then chosen, and the winner's removed spans are
-//     not counted.
-//   - A complete thinning and an ordinary merge share an input, and another input of the merge is gone. The merged
-//     block may have the only copy, so it stays, and the removed spans count twice.
-//   - A committed thinning has lost an output or does not say how many rows it wrote, and only some of its inputs
-//     are left. Those stay, and the removed spans of the others are not counted.
-//   - The blocks name no ancestors, because an earlier release wrote them. Once the winner's outputs have been
-//     merged and deleted, a loser may be chosen, and removed spans count twice or not at all. They also count twice
-//     if only some inputs of such a winner return from a backup.
+// Jobs with a common input are rivals, and at most one of them was committed. A missing input does not tell which, and
+// neither does age: two compactors may run their jobs at the same time. The backups of times do, because they name only
+// blocks that were in the manifest. They may lack the winner too, after a crash or in a partial restore. The choice
+// then rests on weaker evidence, and undecided reports it.
 
 // evidence says how strongly the store suggests that a job's outputs can replace its inputs.
 type evidence int
 
 const (
-	// noEvidence: the job may have written only a part of its outputs.
+	// noEvidence: the job may have written only a part of its outputs, has lost, or is not needed.
 	noEvidence evidence = iota
 	// rollupsRepeated: the job has its block without rows, but later rollups seem to come from a rival.
 	rollupsRepeated
@@ -41,8 +28,8 @@ const (
 	rollupsMoved
 	// rollupsWritten: the job has its block without rows, which is written last.
 	rollupsWritten
-	// outputUsed: another job has read an output, which it can only have found in the manifest.
-	outputUsed
+	// outputListed: an output was in the manifest. The job is complete, or another job has read that output.
+	outputListed
 )
 
 // scannedJob is what is left in the store of a thinning, or of a merge of blocks without rows.
@@ -52,6 +39,8 @@ type scannedJob struct {
 	outputs []*block.Meta
 	rollups *block.Meta // the output without rows, or nil
 	rows    uint64      // of all outputs
+	// used is set if another job has read an output. committed is also set if one was only listed.
+	used, committed bool
 
 	evidence evidence
 	gone     []ulid.ULID // the inputs that cannot return to the manifest
@@ -74,8 +63,8 @@ func rankedJobs(blocks map[ulid.ULID]*scannedBlock) []*scannedJob {
 	heirs := mergeOutputsByInput(blocks)
 	atRisk := onlyCopies(blocks)
 	for _, j := range jobs {
-		j.evidence = j.weigh(isInput, later)
-		if j.evidence < outputUsed && j.mayLackRows() && slices.ContainsFunc(j.inputs, func(id ulid.ULID) bool { return atRisk[id] }) {
+		j.evidence = j.weigh(blocks, later)
+		if j.evidence < outputListed && j.mayLackRows() && slices.ContainsFunc(j.inputs, func(id ulid.ULID) bool { return atRisk[id] }) {
 			j.evidence = noEvidence
 		}
 		if j.evidence != noEvidence {
@@ -95,6 +84,7 @@ func rankedJobs(blocks map[ulid.ULID]*scannedBlock) []*scannedJob {
 		return cmp.Or(
 			cmp.Compare(b.evidence, a.evidence),
 			cmp.Compare(b.onlyHeir, a.onlyHeir),
+			cmpbool.FalseFirst(b.committed, a.committed),
 			cmp.Compare(len(a.inputs)-len(a.gone), len(b.inputs)-len(b.gone)), // a loser's other inputs stay
 			cmp.Compare(b.rows, a.rows),                                       // a sweep may have deleted a part of the loser
 			b.id.Compare(a.id),
@@ -136,9 +126,14 @@ func scanJobs(blocks map[ulid.ULID]*scannedBlock) (jobs []*scannedJob, isInput m
 		}
 		j.outputs = append(j.outputs, f.meta)
 		j.rows += f.meta.Rows
+		j.committed = j.committed || f.listed
 		if f.meta.Rows == 0 {
 			j.rollups = f.meta
 		}
+	}
+	for _, j := range byID {
+		j.used = slices.ContainsFunc(j.outputs, func(m *block.Meta) bool { return isInput[m.Block] })
+		j.committed = j.committed || j.used
 	}
 	return slices.Collect(maps.Values(byID)), isInput
 }
@@ -204,14 +199,21 @@ func (j *scannedJob) mergedRollups(first *scannedJob, candidates []*block.Meta) 
 }
 
 // weigh returns the evidence for a job. j.gone must be set.
-func (j *scannedJob) weigh(isInput map[ulid.ULID]bool, later map[ulid.ULID][]*block.Meta) evidence {
-	used := slices.ContainsFunc(j.outputs, func(m *block.Meta) bool { return isInput[m.Block] })
+func (j *scannedJob) weigh(blocks map[ulid.ULID]*scannedBlock, later map[ulid.ULID][]*block.Meta) evidence {
+	isDamaged := func(id ulid.ULID) bool { return !blocks[id].whole() }
+	complete := j.rollups != nil && !j.mayLackRows()
 	// What descends from the job descends from all its inputs. This is no proof: lists of ancestors may be incomplete.
 	descendants := later[j.inputs[0]]
 	diverged := slices.ContainsFunc(j.inputs, func(id ulid.ULID) bool { return !slices.Equal(later[id], descendants) })
 	switch {
-	case used && (j.rollups != nil || len(j.gone) == 0): // otherwise an earlier rebuild may have kept a loser's rows
-		return outputUsed
+	case j.used && (j.rollups != nil || len(j.gone) == 0): // otherwise an earlier rebuild may have kept a loser's rows
+		return outputListed
+	case j.committed && complete:
+		return outputListed
+	case !j.committed && len(j.gone) == 0 && !slices.ContainsFunc(j.inputs, isDamaged):
+		return noEvidence // the inputs are right whether it has won or not
+	case complete && (diverged || len(descendants) > 0):
+		return noEvidence // no job has read its outputs, so the later rollups come from a rival
 	case j.rollups != nil && (diverged || slices.ContainsFunc(descendants, j.rollupsFitIn)):
 		return rollupsRepeated
 	case j.rollups != nil:

@@ -23,6 +23,7 @@ type modelBlock struct {
 	rows, removed      []int
 	at                 time.Duration
 	jobRows            *uint64
+	listed             bool // the backups of times have it
 }
 
 // rivalry is a store in which jobs compete for blocks. It checks a rebuild after each change.
@@ -34,8 +35,8 @@ type rivalry struct {
 	traces int
 	stored map[ulid.ULID]*modelBlock
 	steps  []string
-	// ambiguous has the traces that may count twice, because nothing shows that their job has lost.
-	ambiguous []int
+	// decided requires that a rebuild has no doubt.
+	decided bool
 }
 
 // Of every three traces, the rules remove the first and give the others a weight each.
@@ -107,6 +108,8 @@ func (h *rivalry) sweep(blocks ...*modelBlock) {
 	}
 }
 
+func startOf(trace int) uint64 { return uint64(trace) + 1 }
+
 func (h *rivalry) scanned() map[ulid.ULID]*scannedBlock {
 	blocks := map[ulid.ULID]*scannedBlock{}
 	for id, b := range h.stored {
@@ -118,9 +121,9 @@ func (h *rivalry) scanned() map[ulid.ULID]*scannedBlock {
 			ancestors = nil
 		}
 		all := slices.Concat(b.rows, b.removed)
-		blocks[id] = &scannedBlock{meta: &block.Meta{
+		blocks[id] = &scannedBlock{listed: b.listed, meta: &block.Meta{
 			Block: id, Lineage: b.lineage, Rows: uint64(len(b.rows)), Removed: uint64(len(b.removed)),
-			Normal:   block.PartMeta{Traces: uint64(len(b.rows)), MinStart: uint64(slices.Min(all)), MaxStart: uint64(slices.Max(all))},
+			Normal:   block.PartMeta{Traces: uint64(len(b.rows)), MinStart: startOf(slices.Min(all)), MaxStart: startOf(slices.Max(all))},
 			Thinning: &block.Thinning{At: b.at},
 			Origin:   &block.Origin{Job: b.job, JobRows: b.jobRows, Ancestors: block.AncestorsOf(ancestors)},
 		}}
@@ -141,7 +144,8 @@ func (h *rivalry) rebuilt() map[ulid.ULID]*modelBlock {
 	return live
 }
 
-// check requires that each trace counts once. Queries recognize copies among rows, but not in rollups.
+// check requires that each trace counts once, unless the rebuild names its time. Queries recognize copies among rows,
+// but not in rollups.
 func (h *rivalry) check(step string) {
 	h.steps = append(h.steps, step)
 	h.checkKeptWithoutAncestors()
@@ -154,10 +158,16 @@ func (h *rivalry) check(step string) {
 			inRollups[n]++
 		}
 	}
+	blocks := h.scanned()
+	doubts := undecided(blocks, superseded(blocks))
+	if h.decided && !h.logs && len(doubts) > 0 {
+		h.t.Fatalf("%v after:\n%s", doubts, strings.Join(h.steps, "\n"))
+	}
 	for n := range h.traces {
-		count := inRows[n] + inRollups[n]
+		count, start := inRows[n]+inRollups[n], time.Unix(0, int64(startOf(n)))
+		isNamed := slices.ContainsFunc(doubts, func(u Undecided) bool { return !start.Before(u.First) && !start.After(u.Last) })
 		lost := count == 0 && (!h.logs || n%fates != 0)
-		if lost || count > 1 && !slices.Contains(h.ambiguous, n) {
+		if lost || count > 1 && !isNamed {
 			h.t.Fatalf("trace %d counts %d times after:\n%s", n, count, strings.Join(h.steps, "\n"))
 		}
 	}
@@ -170,7 +180,7 @@ func (h *rivalry) checkKeptWithoutAncestors() {
 	old.stored = map[ulid.ULID]*modelBlock{}
 	for id, b := range h.stored {
 		old.stored[id] = new(*b)
-		old.stored[id].jobRows = nil
+		old.stored[id].jobRows, old.stored[id].listed = nil, false
 	}
 	var found []int
 	for _, b := range old.rebuilt() {
@@ -185,6 +195,7 @@ func (h *rivalry) checkKeptWithoutAncestors() {
 
 // TestRivalThinningsOracle has two jobs thin some common blocks. Either may be the newer one, and the loser dies
 // at any step. The remaining blocks are then thinned, outputs are merged or rewritten, and sweeps delete the inputs.
+// The commits are recorded, or else the records are lost.
 func TestRivalThinningsOracle(t *testing.T) {
 	r := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for range effort.Rounds(t, 200, 5000, 200_000) {
@@ -195,7 +206,9 @@ func TestRivalThinningsOracle(t *testing.T) {
 		jobs := [][]*modelBlock{h.thinned(some()...), h.thinned(some()...)}
 		w := r.IntN(2)
 		winner, loser := jobs[w], jobs[1-w]
-		loser = loser[:1+r.IntN(len(loser))]
+		loser = loser[:r.IntN(len(loser)+1)]
+		recorded := r.IntN(2) == 0
+		h.decided = recorded && len(loser) == 0
 		early := r.IntN(len(loser) + 1)
 		h.write(slices.Concat(loser[:early], winner, loser[early:])...)
 
@@ -207,6 +220,9 @@ func TestRivalThinningsOracle(t *testing.T) {
 			}
 			live = slices.DeleteFunc(live, func(b *modelBlock) bool { return slices.Contains(replaced, b) })
 			live = append(live, outputs...)
+			for _, b := range outputs {
+				b.listed = recorded && !b.job.IsZero()
+			}
 		}
 		commit(winner...)
 		for range 20 {
@@ -214,7 +230,6 @@ func TestRivalThinningsOracle(t *testing.T) {
 			var outputs []*modelBlock
 			switch {
 			case len(replaced) > 0 && r.IntN(3) > 0:
-				h.noteAmbiguity(winner, loser, replaced[0])
 				h.sweep(replaced[0])
 				replaced = replaced[1:]
 				continue
@@ -231,13 +246,36 @@ func TestRivalThinningsOracle(t *testing.T) {
 	}
 }
 
-// noteAmbiguity applies the limit that rebuild_rivals.go states, before a block is deleted: the loser's
-// rollups may stay once committed rollups are deleted, unless a block of a winner with the same inputs is left.
-func (h *rivalry) noteAmbiguity(winner, loser []*modelBlock, deleted *modelBlock) {
-	isLeft := func(b *modelBlock) bool { return b != deleted && h.stored[b.id] != nil }
-	sameInputs := slices.Equal(winner[0].lineage, loser[0].lineage)
-	if !slices.ContainsFunc(winner, isLeft) || !sameInputs && deleted.rows == nil {
-		h.ambiguous = loser[len(loser)-1].removed
+// The loser wrote all its outputs, and the winner's have been merged and deleted.
+func TestRebuildAfterWinnerIsGone(t *testing.T) {
+	h := newRivalry(t)
+	inputs := h.ingest(2)
+	loser, winner := h.thinned(inputs...), h.thinned(inputs...)
+	h.write(slices.Concat(loser, winner)...)
+	h.sweep(inputs...)
+	h.write(h.merged(winner[:2]...), h.merged(winner[2]))
+	h.sweep(winner...)
+	if h.rebuilt()[loser[2].id] != nil {
+		t.Error("the loser's rollups count beside the winner's")
+	}
+}
+
+// The record of a commit settles what the blocks cannot show.
+func TestRebuildFollowsRecordedCommit(t *testing.T) {
+	for _, rival := range []string{"thinning", "merge"} {
+		h := newRivalry(t)
+		inputs := h.ingest(2)
+		winner, loser := h.thinned(inputs[0]), []*modelBlock{h.merged(inputs...)}
+		if rival == "thinning" {
+			loser = h.thinned(inputs[0])
+		}
+		h.decided = true
+		h.write(slices.Concat(loser, winner)...)
+		for _, b := range winner {
+			b.listed = true
+		}
+		h.write(h.merged(inputs[1]))
+		h.sweep(inputs...)
 	}
 }
 
@@ -316,9 +354,7 @@ func TestRebuildOfThinningAgainstMerge(t *testing.T) {
 			h.write(thinned...)
 			h.write(h.merged(inputs...))
 			h.sweep(inputs[0])
-			if winner == "merge" {
-				h.ambiguous = thinned[2].removed
-			} else {
+			if winner == "thinning" {
 				h.write(h.merged(thinned[0]), h.merged(inputs[1]))
 			}
 			h.sweep(inputs[1])
@@ -333,7 +369,6 @@ func TestRebuildKeepsMergeThatIsBeingThinned(t *testing.T) {
 	loser, merged := h.thinned(inputs[0]), h.merged(inputs...)
 	h.write(loser...)
 	h.write(merged)
-	h.ambiguous = loser[2].removed
 	h.write(h.thinned(merged)...)
 }
 

@@ -28,6 +28,8 @@ type State struct {
 	Pins          []Pin       // by name
 	// Coverage records, per stream, which portions are in live or removed blocks.
 	Coverage []Stream
+	// Undecided is what a rebuild had to guess. It is not stored, so only the result of a rebuild has it.
+	Undecided []Undecided
 
 	format       header
 	forked       bool // joined from several heads in LIST mode

@@ -119,7 +119,7 @@ func supersedeCopies(blocks map[ulid.ULID]*scannedBlock, thinned map[ulid.ULID]e
 		// A merge that may have the only copy of an input yields only to a thinning that was certainly committed.
 		yieldsTo := rollupsRepeated
 		if slices.ContainsFunc(f.meta.Lineage, lacksHeir) {
-			yieldsTo = outputUsed
+			yieldsTo = outputListed
 		}
 		for _, input := range f.meta.Lineage {
 			if thinned[input] >= yieldsTo || slices.ContainsFunc(committed[input], isRival) {

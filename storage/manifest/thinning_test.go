@@ -85,6 +85,7 @@ func TestRebuildOmitsCopiesOfThinnedBlocks(t *testing.T) {
 	add(7, 1, 4, 2, 3)
 	add(8, 0, 0, 2, 3)
 	blocks[ulid.ULID{8}].meta.Origin.JobRows = new(uint64(1))
+	blocks[ulid.ULID{8}].listed = true
 	add(9, 1, 4, 0, 3)
 	omitted := supersededByThinning(blocks)
 	for id := range blocks {

@@ -18,6 +18,7 @@ import (
 // Retention counts from Entry.Committed, so a rebuild must recover it. meta.json has it if the block has an
 // Origin. Other blocks have only the modification time of meta.json, which is too late after a copy, and after a
 // rewrite by an earlier release. Blocks are immutable, so their times have a backup outside the manifest's folder.
+// The backup also tells a rebuild which blocks were in the manifest.
 
 const (
 	timesMagic = "CLEWTIME"
@@ -41,6 +42,18 @@ type blockTimes map[ulid.ULID]int64
 func (m *Manifests) BackUpTimes(ctx context.Context, id tenant.ID, s *State, hasObjects func(ulid.ULID) bool) error {
 	if err := m.forTenant(id).backUpTimes(ctx, s, len(s.Pins) > 0, hasObjects); err != nil {
 		return fmt.Errorf("back up the times of the blocks of tenant %s: %w", id, err)
+	}
+	return nil
+}
+
+// BackUpCommitted is BackUpTimes for some blocks that were just added to the manifest. It costs one write.
+func (m *Manifests) BackUpCommitted(ctx context.Context, id tenant.ID, blocks []*Entry) error {
+	times := blockTimes{}
+	for _, e := range blocks {
+		times[e.ID] = e.Committed
+	}
+	if err := m.forTenant(id).writeTimes(ctx, times); err != nil {
+		return fmt.Errorf("back up the times of new blocks of tenant %s: %w", id, err)
 	}
 	return nil
 }

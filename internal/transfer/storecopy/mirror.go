@@ -106,11 +106,15 @@ func (j *job) checkManifest(ctx context.Context, id tenant.ID, exists bool) (*ma
 		return readManifest(ctx, j.dst, id)
 	}
 	lists, err := j.destinationManifests()
-	if err == nil {
-		_, err = lists.RebuildCopy(ctx, id, j.src)
-	}
 	if err != nil {
 		return nil, err
+	}
+	rebuilt, err := lists.RebuildCopy(ctx, id, j.src)
+	if err != nil {
+		return nil, err
+	}
+	for _, u := range rebuilt.Undecided {
+		j.Logger.Warn("the source has no manifest, and the rebuilt one may give wrong counts", "tenant", id, "why", u.String())
 	}
 	return readManifest(ctx, j.dst, id)
 }

@@ -98,6 +98,7 @@ func onlyStored(ctx context.Context, store backend.Store, ids []tenant.ID) (stor
 // only if all do: the other may be lost alone.
 func rebuild(ctx context.Context, w io.Writer, manifests *manifest.Manifests, ids []tenant.ID, replace bool) error {
 	var kept []error
+	undecided := 0
 	for _, id := range ids {
 		s, err := manifests.Rebuild(ctx, id, replace)
 		switch {
@@ -107,6 +108,10 @@ func rebuild(ctx context.Context, w io.Writer, manifests *manifest.Manifests, id
 			return err
 		default:
 			fmt.Fprintf(w, "%s: version %d, %s\n", id, s.Version, plural.Of(len(s.Blocks), "block"))
+			for _, u := range s.Undecided {
+				fmt.Fprintln(w, "undecided:", u)
+			}
+			undecided += len(s.Undecided)
 		}
 	}
 	if len(kept) == len(ids) {
@@ -114,6 +119,9 @@ func rebuild(ctx context.Context, w io.Writer, manifests *manifest.Manifests, id
 	}
 	for _, err := range kept {
 		fmt.Fprintln(w, "skipped:", err)
+	}
+	if undecided > 0 {
+		return fmt.Errorf("the manifest is rebuilt and Clew can start, but metrics may be wrong in the times of %s, named above", plural.Of(undecided, "undecided block"))
 	}
 	return nil
 }
