@@ -103,6 +103,34 @@ func withCopiesInEveryPlace(t *testing.T, pushes [3][]*oSpan, check func(*testin
 	}
 }
 
+// TestListsCompareOldBlocks has the copies of a span in the two oldest of many blocks.
+func TestListsCompareOldBlocks(t *testing.T) {
+	const later = 510
+	rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
+	started := oSpan{trace: [16]byte{15: 1}, id: [8]byte{1}, service: "jobs", name: "starting", kind: 1, start: base}
+	ended := started
+	ended.name, ended.end = "export", base+1e9
+	spans := []*oSpan{&started, &ended}
+	for n := range uint64(later) {
+		next := ended
+		next.trace[0], next.trace[1], next.start, next.end = 1+byte(n>>8), byte(n), base+(n+1)*1e9, base+(n+2)*1e9
+		spans = append(spans, &next)
+	}
+	for _, s := range spans {
+		blocks.write(t, rng, setOf(t, encode(t, []*oSpan{s})))
+	}
+	q := newQuerier(sets{}, blocks)
+	if ops, c, err := q.Operations(t.Context(), tenant.Single, "jobs"); err != nil || !c.Complete() || fmt.Sprint(ops) != "[{export 1}]" {
+		t.Errorf("the list of operations is %v, without %v: %v", ops, c.Failed, err)
+	}
+	for _, maxSpans := range []int64{0, 1000} {
+		names, err := q.TagValues(t.Context(), tenant.Single, &traceql.TagValuesRequest{Field: &traceql.Field{Intrinsic: traceql.SpanName}, MaxSpans: maxSpans})
+		if err != nil || !names.Complete() || len(names.Values) != 1 || names.Values[0].S != "export" {
+			t.Errorf("the list of names is %+v, %v", names, err)
+		}
+	}
+}
+
 // TestOperationsOfOverlappingIngesters has no copies, so the lists count that were read while the sources were opened.
 func TestOperationsOfOverlappingIngesters(t *testing.T) {
 	var live sets

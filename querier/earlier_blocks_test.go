@@ -3,6 +3,7 @@ package querier_test
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -54,6 +55,7 @@ func withUncheckedBlocks(t *testing.T, recent querier.Recent, earlier, jobs int)
 		for n := range jobs {
 			started := oSpan{trace: [16]byte{0: byte(b), 1: byte(n >> 8), 2: byte(n), 15: 1}, id: [8]byte{1}, service: "jobs", start: base + uint64(b)}
 			ended := started
+			started.name, ended.name = "starting", "export"
 			ended.end, sent = base+1e9, append(sent, &started, &ended)
 		}
 		blocks.writeEarlier(t, rng, encode(t, sent))
@@ -63,12 +65,22 @@ func withUncheckedBlocks(t *testing.T, recent querier.Recent, earlier, jobs int)
 	return querier.New(cfg, recent, blocks, querier.Options{})
 }
 
-// TestUncheckedBlocksSpareListsAndRareValues asks what needs no check of all blocks.
-func TestUncheckedBlocksSpareListsAndRareValues(t *testing.T) {
-	q := withUncheckedBlocks(t, sets{}, 6, 1100)
-	if list, c, err := q.Operations(t.Context(), tenant.Single, "jobs"); err != nil || !c.Complete() || len(list) != 1 {
-		t.Errorf("the operations are %v, without %v: %v", list, c.Failed, err)
+// TestListsNameUncheckedBlocks has more spans in blocks of 0.6.0 than one list may check for copies.
+func TestListsNameUncheckedBlocks(t *testing.T) {
+	const earlier = 2
+	q := withUncheckedBlocks(t, sets{}, earlier, 130)
+	for asked := 1; asked <= earlier; asked++ {
+		list, c, err := q.Operations(t.Context(), tenant.Single, "jobs")
+		isExact := fmt.Sprint(list) == "[{export 0}]"
+		if err != nil || c.Complete() != isExact || isExact != (asked == earlier) {
+			t.Errorf("list %d is %v, without %v: %v", asked, list, c.Failed, err)
+		}
 	}
+}
+
+// TestUncheckedBlocksSpareRareValues asks what needs no check of all blocks.
+func TestUncheckedBlocksSpareRareValues(t *testing.T) {
+	q := withUncheckedBlocks(t, sets{}, 6, 1100)
 	for _, query := range []string{`{ span.user = "ann" || span.user = "bob" }`, `{ span.user = "ann" && span.plan = "free" }`} {
 		a, err := q.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: parse(t, query), Limit: 10})
 		if err != nil || !a.Complete() || len(a.Traces) > 0 {

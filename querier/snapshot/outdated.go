@@ -23,6 +23,8 @@ const (
 	// readLimitPerChecked is how many bytes of its read limit a query needs to check one span of a block that it
 	// does not scan. The check reads about 12. By default that allows 32 million spans.
 	readLimitPerChecked = 512
+	// listsCheckOneIn is the part of that which a list checks, because clients expect lists at once.
+	listsCheckOneIn = 8
 	// maxOutdatedRows limits those of one source. Each query assembles their traces from OTLP.
 	maxOutdatedRows = 1 << 18
 	// outdatedRowBytes is the memory that a query needs for an outdated row.
@@ -50,6 +52,7 @@ type outdated struct {
 	scanned  map[int32]bool               // see WillScan
 	checked  int64                        // spans of other sources that the query has read for this
 	required bool                         // see RequireChecks
+	forList  bool                         // see WillList
 
 	unchecked     map[int32]bool // sources whose rows are taken as they are stored
 	uncheckedUses int            // how often FindOutdated was asked for one of them
@@ -72,13 +75,19 @@ func (s *Snapshot) IsOutdated(id *trace.ID) bool {
 	return len(s.outdated.traces) > 0 && s.HasOutdated(traceindex.Hash(id))
 }
 
-// MaxChecked is about how many spans a query may check for outdated rows, in blocks that it does not scan.
-func (s *Snapshot) MaxChecked() int64 {
+// maxChecked is about how many spans a query may check for outdated rows, in blocks that it does not scan.
+func (s *Snapshot) maxChecked() int64 {
 	limit, _ := s.readLimit()
+	if s.outdated.forList {
+		limit /= listsCheckOneIn
+	}
 	return int64(limit) / readLimitPerChecked
 }
 
-// WillScan announces that the query scans some sources. That costs more than their check, so MaxChecked does not apply.
+// WillList announces that the query lists values, and so lowers maxChecked.
+func (s *Snapshot) WillList() { s.outdated.forList = true }
+
+// WillScan announces that the query scans some sources. That costs more than their check, so maxChecked does not apply.
 func (s *Snapshot) WillScan(sources []int32) {
 	o := &s.outdated
 	for _, i := range sources {
@@ -114,7 +123,7 @@ func (s *Snapshot) FindOutdated(ctx context.Context, sources []int32) error {
 		switch found, ok := cachedOutdated.Get(s.Cache, s.outdatedKey(i)); {
 		case ok:
 			s.addOutdated(ctx, i, found)
-		case s.NearlyOver(ctx) || bytesLeft <= 0 || !o.scanned[i] && o.checked > s.MaxChecked():
+		case s.NearlyOver(ctx) || bytesLeft <= 0 || !o.scanned[i] && o.checked > s.maxChecked():
 			s.leaveUnchecked(i, storage.Failure(earlierBlocks, storage.ErrAskAgain))
 		case o.scanned[i]:
 			round = append(round, i)

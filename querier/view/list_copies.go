@@ -18,18 +18,14 @@ import (
 
 // A list of values must not have one that the merged span has overruled. Equal copies do no harm to it.
 
-// Clients ask for lists of the whole retention, and expect them at once. A pass over Values therefore looks for copies
-// only in the newest sources.
-const (
-	maxListsCompare = 500 // sources
-	// listsCheckOneIn is the part of Snapshot.MaxChecked that is for lists. By default that is 4 million spans.
-	listsCheckOneIn = 8
-)
-
 // compareForLists chooses those of some sources among which a pass over Values looks for copies. It takes both parts of
 // a block, because they share its lists.
 func (s *Set) compareForLists(sources []int32) {
-	newest, mayHaveCopies := s.newestForLists(sources), map[blockID]bool{}
+	s.WillList()
+	newest := slices.SortedFunc(slices.Values(sources), func(a, b int32) int {
+		return cmp.Or(cmp.Compare(s.Sources[b].Bounds.MaxStart, s.Sources[a].Bounds.MaxStart), cmp.Compare(a, b))
+	})
+	mayHaveCopies := map[blockID]bool{}
 	for _, i := range s.overlapping(newest) {
 		mayHaveCopies[s.blockOf(i)] = true
 	}
@@ -39,20 +35,6 @@ func (s *Set) compareForLists(sources []int32) {
 			s.compared, s.comparedIn[b] = append(s.compared, i), append(s.comparedIn[b], i)
 		}
 	}
-}
-
-func (s *Set) newestForLists(sources []int32) []int32 {
-	newest := slices.SortedFunc(slices.Values(sources), func(a, b int32) int {
-		return cmp.Or(cmp.Compare(s.Sources[b].Bounds.MaxStart, s.Sources[a].Bounds.MaxStart), cmp.Compare(a, b))
-	})
-	left := s.MaxChecked() / listsCheckOneIn
-	return slices.DeleteFunc(newest[:min(len(newest), maxListsCompare)], func(i int32) bool {
-		if !s.MayBeOutdated(i) {
-			return false
-		}
-		left -= int64(s.Sources[i].Bounds.Spans)
-		return left < 0
-	})
 }
 
 // overlapping returns those of some sources whose starts overlap another's. The sources descend by their last starts.
