@@ -102,6 +102,33 @@ func TestImportFilesAndJaeger(t *testing.T) {
 	})
 }
 
+// TestImportFromJaegerNeedsEnd has two spans in a Jaeger that truncates their starts. Clew has received the later one too.
+func TestImportFromJaegerNeedsEnd(t *testing.T) {
+	source, c := testConfig(t), testConfig(t)
+	source.SelfTracing.Enabled, c.SelfTracing.Enabled = false, false
+	toBoth := time.Now().Add(-2 * time.Hour).Truncate(time.Second)
+	earlier, later := toBoth.Add(-time.Minute), toBoth.Add(time.Minute)
+	mustImport(t, "Imported   2 spans", "files", file(t, string(it.Request("shop", it.Span(1, 1, earlier), it.Span(2, 1, later)))), "--data-dir", source.DataDir)
+	runFor(t, c, func(addr map[string]string) {
+		sent := it.Request("shop", it.Span(2, 1, later.Add(300*time.Nanosecond)))
+		if code, body := send(t, "POST", "http://"+addr["ports.otlp_http"]+"/v1/traces", string(sent), "Content-Type", "application/x-protobuf"); code != http.StatusOK {
+			t.Fatalf("push: %d %s", code, body)
+		}
+	})
+	runFor(t, source, func(addr map[string]string) {
+		args := []string{"jaeger", addr["ports.jaeger"], "--data-dir", c.DataDir, "--rate", "1000", "--start", "now-3h"}
+		if out, err := clew(t, append([]string{"import"}, args...)...); err == nil || !strings.Contains(err.Error(), "--end is required") {
+			t.Errorf("without --end: %v\n%s", err, out)
+		}
+		mustImport(t, "Imported   1 span", append(args, "--end", toBoth.Format(time.RFC3339))...)
+	})
+	runFor(t, c, func(addr map[string]string) {
+		if n := spansOfLastDays(t, addr); n != 2 {
+			t.Errorf("%d spans count, want 2", n)
+		}
+	})
+}
+
 func TestImportsShowProgress(t *testing.T) {
 	shows := func(want, dataDir string, args ...string) {
 		t.Helper()
@@ -152,7 +179,7 @@ func TestImportIntoRunningBucket(t *testing.T) {
 	if _, err := clew(t, "import", "tempo", source, "--config", settings); err == nil || !strings.Contains(err.Error(), `"a, b" would become one tenant`) {
 		t.Errorf("two tenants without multitenancy: %v", err)
 	}
-	out, err := clew(t, "import", "tempo", source, "--config", settings, "--set", "multitenancy=true", "--from-tenant", "b")
+	out, err := clew(t, "import", "tempo", source, "--config", settings, "--set", "multitenancy=true", "--from-tenant", "b", "--end", "now")
 	if err == nil || !strings.Contains(out, "into tenant b") || !strings.Contains(out, `block b/0b6f3c1e-7a52-4d0e-9c41-5e8a2f6d7b90: its encoding is "vParquet3"`) || strings.Contains(out, "tenant a") {
 		t.Errorf("%v\n%s", err, out)
 	}

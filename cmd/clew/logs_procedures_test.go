@@ -163,9 +163,9 @@ func testCombinedBackups(t *testing.T, cfg *config.Config) {
 	data, _ := tempotest.V5.File(2, 50, at)
 	it.Must(0, errors.Join(os.MkdirAll(block, 0o700), os.WriteFile(filepath.Join(block, "data.parquet"), data, 0o600),
 		os.WriteFile(filepath.Join(block, "meta.json"), []byte(tempotest.V5.Meta(at)), 0o600)))
-	mustImport(t, "Imported   200 spans", "tempo", tempo, "--data-dir", cfg.DataDir, "--set", "multitenancy=true")
+	mustImport(t, "Imported   200 spans", "tempo", tempo, "--data-dir", cfg.DataDir, "--set", "multitenancy=true", "--end", "now")
 	it.Must(0, os.Rename(filepath.Join(tempo, "a"), filepath.Join(tempo, "a~logs")))
-	out, _ := clew(t, "import", "tempo", tempo, "--data-dir", cfg.DataDir, "--set", "multitenancy=true")
+	out, _ := clew(t, "import", "tempo", tempo, "--data-dir", cfg.DataDir, "--set", "multitenancy=true", "--end", "now")
 	if strings.Contains(out, "200 spans") {
 		t.Errorf("spans were imported as records:\n%s", out)
 	}

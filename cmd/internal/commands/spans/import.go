@@ -79,7 +79,8 @@ func (o *importFlags) prepare(cmd *cobra.Command) (r *runner.Runner, c *config.C
 		r.Tenant = string(tenant.Single)
 	}
 	r.Deployment = runner.Deployment{
-		Storage: c.Storage, DataDir: c.DataDir, Multitenancy: c.Multitenancy, InRing: c.Ring.Enabled, Limits: c.Limits, Compactor: c.Compactor,
+		Storage: c.Storage, DataDir: c.DataDir, IngesterDir: c.IngesterDir(),
+		Multitenancy: c.Multitenancy, InRing: c.Ring.Enabled, Limits: c.Limits, Compactor: c.Compactor,
 		Watchers: importer.Watchers{RemoteWrite: c.RemoteWrite.File != "", MaxLateness: c.RemoteWrite.MaxLateness, Alerts: c.Ruler.Path != "" || len(c.Ruler.Alertmanager.URLs) > 0},
 	}
 	// An empty value usually comes from a shell variable that is not set.

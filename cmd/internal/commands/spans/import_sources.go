@@ -40,9 +40,9 @@ with the endpoint and the credentials in Clew's own storage settings, unless the
 --from flags give others.
 
 ` + importHelp,
-		Example: `  clew import tempo /var/tempo/blocks
+		Example: `  clew import tempo /var/tempo/blocks --end now
   clew import tempo s3://tempo-traces --config clew.yaml --end 2026-01-02T15:00:00Z
-  clew import tempo s3://tempo-traces --config clew.yaml --from-set storage.s3.region=eu-west-1 --from-tenant acme`,
+  clew import tempo s3://tempo-traces --config clew.yaml --end now --from-set storage.s3.region=eu-west-1 --from-tenant acme`,
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
 	}
 	f := cmd.Flags()
@@ -119,7 +119,7 @@ or --url, is that of Jaeger's UI. Clew sends one search at a time, and at most -
 a second.
 
 ` + importHelp,
-		Example: `  clew import jaeger http://jaeger:16686 --start now-7d
+		Example: `  clew import jaeger http://jaeger:16686 --start now-7d --end now
   clew import jaeger http://jaeger:16686 --config clew.yaml --end 2026-01-02T15:00:00Z --rate 2`,
 		RunE: o.run,
 	}

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"time"
 
 	"github.com/clewtrace/clew/compactor"
@@ -24,7 +26,7 @@ import (
 // Deployment is what an import must know of the configuration with which Clew runs.
 type Deployment struct {
 	Storage              stores.Config
-	DataDir              string
+	DataDir, IngesterDir string
 	Multitenancy, InRing bool
 	Limits               limits.Config
 	Compactor            compactor.Config
@@ -80,6 +82,13 @@ type source struct {
 	list func(wanted importer.Range) (units []importer.Unit, summary string, err error)
 }
 
+// mayHaveReceived reports whether ingesters may have spans of a job's tenant. The manifest does not show those that are
+// only in a WAL, and the WALs that belong to a bucket may be on any machine.
+func (r *Runner) mayHaveReceived(job *importer.Job) bool {
+	_, err := os.Stat(r.IngesterDir)
+	return job.Plan.HasIngested || r.Storage.Shared() || !errors.Is(err, fs.ErrNotExist)
+}
+
 // into imports a source into a tenant.
 func (r *Runner) into(ctx context.Context, id tenant.ID, from source) error {
 	p := &importer.Printer{Out: r.Out, Progress: r.ErrOut, Unit: from.unit}
@@ -91,6 +100,10 @@ func (r *Runner) into(ctx context.Context, id tenant.ID, from source) error {
 	if err != nil {
 		return err
 	}
+	if from.altersSpans && r.Times.To == importer.Always.To && r.mayHaveReceived(job) {
+		return fmt.Errorf("--end is required, because spans of %s that Clew has received too could count twice: "+
+			"set it to the time when sending to both began, or to now if no span went to both", terminal.Safe(from.name))
+	}
 	units, summary, err := from.list(job.Plan.Wanted)
 	if err != nil {
 		return err
@@ -100,9 +113,6 @@ func (r *Runner) into(ctx context.Context, id tenant.ID, from source) error {
 	p.Line("Source", "%s", summary)
 	if from.note != "" {
 		p.Line("Note", "%s", from.note)
-	}
-	if from.altersSpans && job.Plan.HasIngested && r.Times.To == importer.Always.To {
-		p.Line("Warning", "Clew has received spans itself. Those that the source has too may count twice: set --end to the time when sending to both began")
 	}
 	p.Plan(job)
 	began, stop := time.Now(), p.Follow(job, r.Progress)
