@@ -107,7 +107,7 @@
 {{- end -}}
 {{- $format := get (get ($v.config | default dict) "storage" | default dict) "block_format" | int -}}
 {{- if and (gt $format 0) (lt $format 7) -}}
-{{- fail "config.storage.block_format: formats before 7 are no longer written: check your retention rules and remove the key while the pods still run 0.6.0; see docs/upgrade.md" -}}
+{{- fail "config.storage.block_format: formats before 7 are no longer written: check your retention rules and remove the key while the pods still run the previous release; see docs/upgrade.md" -}}
 {{- end -}}
 {{- include "clew.checkMode" . -}}
 {{- include "clew.checkWaysIn" . -}}
