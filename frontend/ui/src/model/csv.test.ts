@@ -15,11 +15,18 @@ test('what a spreadsheet would run or convert is a formula that has only that te
 });
 
 test('words stay as they are', () => {
-  for (const name of ['acme', 'p95_seconds', 'cus_4711', 'ann7@example.com', 'Müller, Söhne; "AG"', '北京', 'خدمة', 'two\nlines', 'line 1\r\n=2', `a${'1'.repeat(300)}`]) assert.equal(fieldOf(csvOf([[name]])), name);
+  for (const name of ['acme', 'p95_seconds', 'cus_4711', 'ann7@example.com', 'Müller, Söhne; "AG"', '北京', 'خدمة', 'two\nlines', 'line 1\r\n2', `a${'1'.repeat(300)}`]) assert.equal(fieldOf(csvOf([[name]])), name);
 });
 
 test('what no formula can hold begins with an apostrophe', () => {
-  for (const name of ['=1+\n1', '\t=1', '\r=1', '1'.repeat(256)]) assert.equal(fieldOf(csvOf([[name]])), `'${name}`);
+  for (const name of ['=1+\n1', '\t1', '\r1', '1'.repeat(256)]) assert.equal(fieldOf(csvOf([[name]])), `'${name}`);
+});
+
+test('no formula begins where a spreadsheet with another separator begins a cell', () => {
+  for (const name of ['a_;=2+2;b', 'a;=ROW();b', 'a\n=1+1\nb', 'a\r\n+1', 'a\t@SUM(A1)', '1; -2', 'a;"=1"', ';;=1', '\t=1']) {
+    for (const cell of csvOf([[name]]).split(/[;\t\r\n]/).slice(1)) assert.doesNotMatch(cell, /^[ "]*[-+=@]/, name);
+  }
+  assert.equal(fieldOf(csvOf([['a_;=2+2;b']])), "a_;'=2+2;b");
 });
 
 test('numbers stay numbers', () => {

@@ -5,6 +5,9 @@ const longestLiteral = 255;
 
 const quoted = (text: string): string => `"${text.replaceAll('"', '""')}"`;
 
+/** A spreadsheet that expects another separator ignores our quotes, and begins a cell after each of these characters. */
+const withoutInnerFormulas = (text: string): string => text.replace(/[;\t\r\n](?=[ "]*[-+=@])/g, "$&'");
+
 /** Returns what a cell must hold for a spreadsheet to show a text as it is. */
 function keptAsText(text: string): string {
   const beginsWithLetter = /^\p{L}/u.test(text);
@@ -17,6 +20,6 @@ function keptAsText(text: string): string {
 
 /** Returns a file in which every string stays text. Its byte order mark tells Excel that it is UTF-8. */
 export function csvOf(rows: (string | number | undefined)[][]): string {
-  const field = (value: string | number | undefined): string => (typeof value === 'string' ? quoted(keptAsText(value)) : String(value ?? ''));
+  const field = (value: string | number | undefined): string => (typeof value === 'string' ? quoted(keptAsText(withoutInnerFormulas(value))) : String(value ?? ''));
   return `\ufeff${rows.map((row) => `${row.map(field).join(',')}\r\n`).join('')}`;
 }
