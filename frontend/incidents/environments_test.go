@@ -180,6 +180,10 @@ func TestCallsThatMove(t *testing.T) {
 		"into an older one":   {towns: []town{in(always("eu").then(25, "us")).at(60), in(always("us")).at(20)}},
 		"consumer to another": {towns: []town{in(always("eu").then(25, "us", "worker")).at(40), in(always("us")).at(8)}},
 		"split in two":        {towns: []town{in(prod.then(25, "prod-eu")).at(20), in(prod.then(25, "prod-us")).at(20)}},
+		"only an entry":       {towns: []town{in(prod.then(25, "eu", "web"))}},
+		"only a callee":       {towns: []town{in(prod.then(25, "eu", "api"))}},
+		"only a consumer":     {towns: []town{in(prod.then(25, "eu", "worker"))}},
+		"callee dies in it":   {towns: []town{in(prod.then(25, "prod-eu").then(25, gone, "store"))}, want: "store", pages: "prod-eu"},
 		"fault at the move": {
 			towns: []town{in(prod.then(25, "production")).fails("store", 25)},
 			want:  "store", pages: "production", selected: map[string]string{"production": "store"},
@@ -201,13 +205,14 @@ func TestCallsThatMove(t *testing.T) {
 func TestNothingHidesADeadProduction(t *testing.T) {
 	dead := in(production.then(25, gone))
 	want := func(others ...town) story {
-		return story{towns: append(others, dead), temporary: []string{"pr-*"}, want: "All services of production are silent", pages: "production"}
+		return story{towns: append(others, dead), temporary: []string{"demo"}, want: "All services of production are silent", pages: "production"}
 	}
 	tell(t, map[string]story{
 		"staging as large":      want(in(staging)),
 		"small new preview":     want(in(staging).at(4), in(always("try")).between(25, storyEnd).at(4)),
 		"earlier large preview": want(in(always("try")).between(12, storyEnd)),
-		"listed large preview":  want(in(always("pr-1")).between(25, storyEnd)),
+		"listed large preview":  want(in(always("demo")).between(25, storyEnd)),
+		"named like a preview":  want(in(always("shop-pr-1")).between(25, storyEnd)),
 		"later large preview":   want(in(always("try")).between(33, storyEnd)),
 		"three minutes later":   want(in(always("try")).between(28, storyEnd)),
 		"load test soon after":  want(in(staging).at(24), in(staging).between(28, storyEnd)),
@@ -295,6 +300,45 @@ func TestNothingHidesADeadService(t *testing.T) {
 	tell(t, map[string]story{
 		"preview":   {towns: []town{deadAdmin, in(always("try")).between(25, storyEnd)}, want: "admin", pages: "production", pagedBy: 30},
 		"load test": deadBesideLoadTest,
+	})
+}
+
+// The preview has only what dies in production, and as many calls. But the neighbours do not follow.
+func TestPreviewOfDeadServicesIsNoMove(t *testing.T) {
+	// The traces of the preview begin at the first of its services.
+	beside := func(dead string, services ...string) story {
+		preview := in(always(gone).then(0, "try", services...)).between(25, storyEnd)
+		preview.entries = services[:1]
+		preview.hasMocks = true
+		return story{towns: []town{in(production.then(25, gone, dead)), preview}, want: dead, pages: "production", pagedBy: 30}
+	}
+	older := beside("worker", "worker")
+	older.towns = append(older.towns, in(always("try")).at(4))
+	tell(t, map[string]story{
+		"an entry":                      beside("web", "web"),
+		"an entry and its callee":       beside("web", "web", "api"),
+		"a callee":                      beside("store", "store"),
+		"a service between two others":  beside("api", "api"),
+		"a consumer":                    beside("worker", "worker"),
+		"a consumer and a new producer": beside("worker", "feeder", "worker"),
+		"in an older environment":       older,
+	})
+}
+
+// A silence that pages nobody is an incident all the same.
+func TestPreviewHidesNoSilentOperation(t *testing.T) {
+	inShop(t, testseed.New(t), func(t *testing.T, s *shop) {
+		reports := func(name string) town {
+			w := in(always(name))
+			w.entries = []string{"admin"}
+			w.operation = "reports"
+			return w
+		}
+		s.sendTowns(in(production).at(40), reports("production").between(0, 25), in(always("try")).between(25, storyEnd), reports("try").between(25, storyEnd))
+		time.Sleep(time.Until(minute(storyEnd)))
+		if found := s.page(); told(found) != "admin (minor)" {
+			t.Errorf("got %q%s", told(found), summaries(found))
+		}
 	})
 }
 

@@ -37,6 +37,8 @@ type layout struct {
 	heirs map[deployment]string
 	// splits has the predecessors that went on beside each heir, and which are therefore not in heirs.
 	splits map[deployment][]string
+	// previews has the times in which what seems a move is the start of a preview.
+	previews map[way][]findings.Period
 	// links counts the calls and messages between deployments, each replaced by its home.
 	links map[link]float64
 	// received counts the calls that a home has spans for, and sent those that its own environment has made to it.
@@ -114,7 +116,9 @@ func (d *detector) readConnections(ctx context.Context, l *layout) error {
 			l.all.calls[of] = make(bySteps, l.all.steps)
 		}
 	}
-	l.findHeirs()
+	if err := d.findHeirs(ctx, l); err != nil {
+		return err
+	}
 	from := recent.first
 	to := rollups.Of(recent.time(recent.steps))
 	edges, err := reader.Rollups(frontend.AllEnvironments(ctx), d.id, &rollups.Request{
@@ -145,14 +149,17 @@ func (l *layout) patronsOf(environment string) []string {
 	return names
 }
 
+// way leads from one environment to another.
+type way struct{ from, to string }
+
 // findHeirs finds the new deployments that have taken over the calls of older ones. Once one service has, the others
-// that begin in the same environment are on the same way. If one has calls of its own, a preview has begun and none has.
-func (l *layout) findHeirs() {
-	type way struct{ from, to string }
+// that begin in the same environment are on the same way. If one has calls of its own, or their neighbours do not
+// follow, a preview has begun and none has.
+func (d *detector) findHeirs(ctx context.Context, l *layout) error {
 	type pair struct{ old, heir deployment }
 	var taken, possible []pair
-	isTaken := map[way]bool{}
-	isPreview := map[way]bool{}
+	movers := map[way][]deployment{}
+	l.previews = map[way][]findings.Period{}
 	c := l.recent
 	steps := max(int(splitsAfter/time.Minute)/int(c.step), 2)
 	for _, all := range c.byService() {
@@ -166,22 +173,46 @@ func (l *layout) findHeirs() {
 				w := way{old.environment, heir.environment}
 				switch m := c.move(old, heir, began, min(began+steps, c.calls[heir].last()+1, l.completeSteps()), 2*steps); {
 				case m.IsAdded():
-					isPreview[w] = true
+					l.notePreview(w, began)
 				case m.Holds() && m.IsClear():
 					taken = append(taken, pair{old, heir})
-					isTaken[w] = true
+					movers[w] = append(movers[w], heir)
 				default:
 					possible = append(possible, pair{old, heir})
 				}
 			}
 		}
 	}
+	for w, heirs := range movers {
+		h := &paging.Handover{From: w.from, To: w.to, Step: rollups.Minute(c.step)}
+		began := c.steps
+		for _, heir := range heirs {
+			h.Services = append(h.Services, heir.service)
+			began = min(began, c.calls[heir].first())
+		}
+		h.Onset = rollups.Of(c.time(began))
+		h.End = rollups.Of(c.time(min(began+steps, l.completeSteps())))
+		isPreview, err := h.IsPreview(frontend.AllEnvironments(ctx), d.q, d.id, d.rules)
+		if err != nil {
+			return err
+		}
+		if isPreview {
+			l.notePreview(w, began)
+		}
+	}
 	l.splits = map[deployment][]string{}
 	for _, p := range slices.Concat(taken, possible) {
-		if w := (way{p.old.environment, p.heir.environment}); isTaken[w] && !isPreview[w] {
+		if w := (way{p.old.environment, p.heir.environment}); movers[w] != nil && l.previews[w] == nil {
 			l.inherit(p.old, p.heir)
 		}
 	}
+	return nil
+}
+
+// notePreview notes that a preview has begun in a step.
+func (l *layout) notePreview(w way, step int) {
+	const pause = paging.MovePause * time.Minute
+	l.previews[w] = append(l.previews[w], findings.Period{Start: l.recent.time(step).Add(-pause), End: l.recent.time(step + 1).Add(pause)})
 }
 
 func (l *layout) completeSteps() int {

@@ -3,6 +3,7 @@ package incidents
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +23,9 @@ const (
 	// renameHours are compared on each side of a rename.
 	renameHours = 3
 )
+
+// previewWord matches names such as preview-7 and shop-pr-4711.
+var previewWord = regexp.MustCompile(`(?i)(^|[^a-z])(preview|[pm]r[-_]?[0-9])`)
 
 // lists reports whether some patterns name an environment. One that is so wide that it matches production, as pr* does,
 // was not meant for any name like that.
@@ -72,7 +76,13 @@ func (l *lifetimes) read(ctx context.Context, name string) error {
 func (l *lifetimes) isListed(name string) bool { return l.d.isListed != nil && l.d.isListed(name) }
 
 // mayMove reports whether calls can move between two environments. Nobody moves production into a preview.
-func (l *lifetimes) mayMove(from, to string) bool { return l.isListed(from) || !l.isListed(to) }
+// Needed by TestNothingHidesADeadProduction.
+func (l *lifetimes) mayMove(from, to string) bool {
+	isPreview := func(name string) bool {
+		return l.isListed(name) || previewWord.MatchString(name) && !findings.IsNamedLikeProduction(name)
+	}
+	return isPreview(from) || !isPreview(to)
+}
 
 // isTemporary reports whether the tenant lists an environment, or it looks like a preview.
 func (l *lifetimes) isTemporary(ctx context.Context, name string) (bool, error) {

@@ -52,6 +52,12 @@ func (p placement) partly(share float64, environment, only string) placement {
 type town struct {
 	in       placement
 	from, to float64
+	// entries are the services at which traces begin, if not web and admin. A feeder only sends messages to worker.
+	entries []string
+	// operation names the spans, if not their kind.
+	operation string
+	// hasMocks makes the calls to services that are gone succeed.
+	hasMocks bool
 	// perMinute is the rate of requests at each entry point, and jobEvery the minutes between runs. 0 means none.
 	perMinute, jobEvery float64
 	// failing fails in failingIn, or in any environment, from the minute failsFrom on.
@@ -88,9 +94,17 @@ func (s *shop) spansOf(towns ...town) *testspans.Batch {
 			t := &townTrace{town: w, rng: rng, batch: batch, id: testspans.TraceID(rng.Uint64()), at: at}
 			t.serve(service, kind, pcommon.SpanID{})
 		}
-		for _, entry := range []string{"web", "admin"} {
+		entries := w.entries
+		if entries == nil {
+			entries = []string{"web", "admin"}
+		}
+		for _, entry := range entries {
+			kind := ptrace.SpanKindServer
+			if entry == "worker" {
+				kind = ptrace.SpanKindConsumer
+			}
 			for at := w.from + rng.ExpFloat64()/w.perMinute; at < w.to; at += rng.ExpFloat64() / w.perMinute {
-				begin(entry, ptrace.SpanKindServer, at)
+				begin(entry, kind, at)
 			}
 		}
 		for at := w.from + 0.5; w.jobEvery > 0 && at < w.to; at += w.jobEvery {
@@ -104,11 +118,11 @@ func (s *shop) spansOf(towns ...town) *testspans.Batch {
 func (t *townTrace) serve(service string, kind ptrace.SpanKind, parent pcommon.SpanID) (fails bool) {
 	environment := t.in(service, t.at, t.rng.Float64())
 	if environment == gone {
-		return true
+		return !t.hasMocks
 	}
 	newSpan := func(kind ptrace.SpanKind, parent pcommon.SpanID, attributes testspans.Attributes) testspans.Span {
 		span := testspans.Span{
-			Trace: t.id, ID: testspans.ID(t.rng.Uint64()), Parent: parent, Service: service, Name: kind.String(), Kind: kind,
+			Trace: t.id, ID: testspans.ID(t.rng.Uint64()), Parent: parent, Service: service, Name: cmp.Or(t.operation, kind.String()), Kind: kind,
 			Start: minute(t.at), Duration: 10 * time.Millisecond, Attributes: attributes,
 		}
 		if environment != "" {
@@ -122,7 +136,7 @@ func (t *townTrace) serve(service string, kind ptrace.SpanKind, parent pcommon.S
 	switch service {
 	case "worker":
 		own.Attributes = queue
-	case "api":
+	case "api", "feeder":
 		send := newSpan(ptrace.SpanKindProducer, own.ID, queue)
 		t.report(send)
 		t.serve("worker", ptrace.SpanKindConsumer, send.ID)

@@ -38,6 +38,7 @@ type view struct {
 
 	source    rollups.Source
 	temporary *lifetimes
+	previews  map[way][]findings.Period
 	sidecars  sidecars
 }
 
@@ -47,6 +48,7 @@ func (l *layout) views(source rollups.Source) (all []*view) {
 	for _, name := range l.all.environments() {
 		byName[name] = &view{name: name, own: map[string][]string{}, guests: map[string][]string{}, neighbours: map[string]bool{}, source: source, temporary: l.temporary}
 		byName[name].sidecars = l.sidecars
+		byName[name].previews = l.previews
 		all = append(all, byName[name])
 	}
 	members := map[deployment][]string{} // by home, which is the first
@@ -181,6 +183,10 @@ func (v *view) Includes(environment, service string) bool {
 }
 
 func (v *view) MayTakeCalls(environment string) bool { return v.temporary.mayMove(v.name, environment) }
+
+func (v *view) BeginsAsPreview(environment string, at time.Time) bool {
+	return slices.ContainsFunc(v.previews[way{v.name, environment}], func(p findings.Period) bool { return !at.Before(p.Start) && at.Before(p.End) })
+}
 
 // IsTemporary holds only if it does for the environments that call this one, or whose calls it has taken over.
 func (v *view) IsTemporary(ctx context.Context) (bool, error) {

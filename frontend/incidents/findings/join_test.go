@@ -496,6 +496,7 @@ type otherEnvironments struct{ rollups.Source }
 
 func (otherEnvironments) Includes(environment, _ string) bool       { return environment == "old" }
 func (otherEnvironments) MayTakeCalls(string) bool                  { return true }
+func (otherEnvironments) BeginsAsPreview(string, time.Time) bool    { return false }
 func (otherEnvironments) IsTemporary(context.Context) (bool, error) { return false, nil }
 
 // A move is no finding at all, unless only the conditions could read the other environments.

@@ -2,6 +2,7 @@ package findings
 
 import (
 	"context"
+	"maps"
 	"math"
 	"slices"
 
@@ -36,7 +37,12 @@ func (f *finder) withoutMoved(ctx context.Context, fl *fleet, conditions []*cond
 		return others.Includes(s.Environment, s.Service) || !others.MayTakeCalls(s.Environment)
 	})
 	return slices.DeleteFunc(conditions, func(e *condition) bool {
-		return slices.Contains(candidates, e) && fl.hasMoved(e, fl.line.byEnvironment(series, fl.callsOf(e)))
+		if !slices.Contains(candidates, e) {
+			return false
+		}
+		calls := fl.line.byEnvironment(series, fl.callsOf(e))
+		maps.DeleteFunc(calls, func(name string, _ []float64) bool { return others.BeginsAsPreview(name, fl.line.time(e.from)) })
+		return fl.hasMoved(e, calls)
 	})
 }
 

@@ -55,6 +55,8 @@ type Others interface {
 	Includes(environment, service string) bool
 	// MayTakeCalls reports whether the calls of the request's environment can move to another.
 	MayTakeCalls(environment string) bool
+	// BeginsAsPreview reports whether the calls that another environment gains about a time are known to be its own.
+	BeginsAsPreview(environment string, at time.Time) bool
 }
 
 // Answer has the conditions of a request, including the excused ones.

@@ -9,7 +9,7 @@ import (
 )
 
 // This file has the one test for calls that move between environments. Counts cannot tell a rename from a death beside a
-// new preview, so it does not try hard: whatever fails it pages once, and names where the calls may have gone.
+// new preview, so handover.go also asks the neighbours. Whatever fails pages once, and names where the calls may have gone.
 
 const (
 	// Other environments must gain minMovedShare of the lost calls, beginning within MovePause minutes.

@@ -223,7 +223,7 @@ func (r *refutation) byOrphans(ctx context.Context, callees []string, calls map[
 // byMove holds if the requests have moved to other environments. Needed by TestNothingHidesADeadService.
 func (r *refutation) byMove(ctx context.Context) (Excuse, error) {
 	m, err := r.move(ctx)
-	if err != nil || !m.Holds() {
+	if err != nil || !m.Holds() || r.Others.BeginsAsPreview(m.To, r.condition.Onset().Time()) {
 		return "", err
 	}
 	// A preview or a load test may begin as one service dies. It then also gains calls in the services that go on.
@@ -238,7 +238,14 @@ func (r *refutation) byMove(ctx context.Context) (Excuse, error) {
 			return "", nil
 		}
 	}
-	return Moved, err
+	if err != nil || r.entry.Type == Environment {
+		return Moved, err
+	}
+	h := &Handover{Services: []string{r.entry.Service}, From: r.Environment, To: m.To, Onset: r.entry.minute(r.onset), End: r.entry.minute(r.to), Step: 1}
+	if isPreview, err := h.IsPreview(ctx, r.Others, r.tenant, r.Rules); isPreview || err != nil {
+		return "", err
+	}
+	return Moved, nil
 }
 
 // move compares the requests of the entry with those in other environments, and sets MayHaveMovedTo.
