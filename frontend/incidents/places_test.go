@@ -160,7 +160,10 @@ func TestPlacesOnDemand(t *testing.T) {
 		}, []string{"cart", "node node-1"}, ""},
 		"two nodes": {"gateway", func(r *served) {
 			r.fails = r.during() && (r.node == "node-1" || r.node == "node-2")
-		}, []string{"node node-1", "node node-2"}, ""},
+		}, []string{"node node-1"}, ""},
+		"two dead nodes": {"gateway", func(r *served) {
+			r.isLost = r.during() && (r.node == "node-1" || r.node == "node-2")
+		}, []string{"node node-1"}, ""},
 		"a node that cannot reach the database": {"", func(r *served) {
 			r.queryFails = r.during() && r.node == "node-1"
 		}, []string{"node node-1"}, "node node-1"},
@@ -201,6 +204,9 @@ func checkPlace(t *testing.T, f *findings.Finding, title string, minutes int) {
 	t.Log(f.Summary)
 	if !strings.Contains(f.Summary, title) || f.Severity == findings.Minor {
 		t.Errorf("%s: %s; want a page about %q", f.Severity, f.Title, title)
+	}
+	if strings.Contains(f.Summary, "The same trouble") {
+		t.Errorf("it names a healthy place: %s", f.Summary)
 	}
 	for _, service := range clusterServices {
 		if !slices.Contains(f.Services(), service) || !strings.Contains(f.Summary, service) {
@@ -279,6 +285,34 @@ func TestCallerJoinsItsBadNodes(t *testing.T) {
 				if !slices.ContainsFunc(bad, isBad) || f.Message != "EIO" {
 					t.Errorf("with the bad nodes %v: %s", bad, f.Summary)
 				}
+			}
+		})
+	}
+}
+
+// The requests are spread over six nodes, so that no bad one has most of a service's failures.
+func TestManyBadNodesPageOnce(t *testing.T) {
+	seed := testseed.New(t)
+	for _, bad := range [][]string{{"node-1", "node-3"}, {"node-1", "node-3", "node-5"}} {
+		inShop(t, seed, func(t *testing.T, s *shop) {
+			got := s.pagedCluster(37, func(r *served) {
+				node := int(r.minute*1e6) % 6
+				r.node = fmt.Sprint("node-", node)
+				r.zone = fmt.Sprint("zone-", node/2)
+				r.resource = testspans.Attributes{"k8s.pod.name": fmt.Sprint(r.service, "-", node)}
+				r.fails = r.minute >= 30 && slices.Contains(bad, r.node) && r.ms < 45
+			})
+			all := s.history(Query{})
+			if len(all) != 1 || strings.Count(got["all"], "firing") != 1 {
+				t.Fatalf("with %q, the incidents are %q, and the messages %q", bad, titles(&History{Incidents: all}), got["all"])
+			}
+			f := s.stored().Incidents[0].Finding
+			isUnnamed := func(node string) bool { return !strings.Contains(f.Summary, node) }
+			if slices.ContainsFunc(bad, isUnnamed) || strings.Count(f.Summary, "node-") != len(bad) {
+				t.Errorf("with %q: %s", bad, f.Summary)
+			}
+			if want := float64(360 * len(bad)); math.Abs(f.Harm.Lost-want) > want/5 {
+				t.Errorf("with %q, it has lost %g requests, want about %g", bad, f.Harm.Lost, want)
 			}
 		})
 	}

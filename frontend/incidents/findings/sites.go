@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/frontend/incidents/conditions/changes"
@@ -13,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
 	"github.com/clewtrace/clew/frontend/incidents/findings/places"
 	"github.com/clewtrace/clew/frontend/incidents/findings/words"
+	"github.com/clewtrace/clew/internal/cmpbool"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -62,7 +64,7 @@ func (f *finder) withSites(ctx context.Context, fl *fleet, groups []*group) []*g
 			f.noteFailure(ctx, err, LackCheckFailed, "nodes and zones were not compared")
 			break
 		}
-		groups = counts.fold(groups)
+		groups = counts.fold(groups, f.request.Ongoing)
 		waiting = those(waiting, func(g *group) bool { return slices.Contains(groups, g) && !slices.Contains(suspects, g) })
 	}
 	return groups
@@ -313,7 +315,6 @@ func (c *siteCounts) during(name traffic.Service, from, to int, groups []*group)
 	s.Rows = slices.SortedFunc(maps.Values(rows), func(a, b places.Row) int {
 		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Region, b.Region))
 	})
-	s.Rows = slices.DeleteFunc(s.Rows, func(r places.Row) bool { return c.isBlamed(r.Place) })
 	s.Callees = sv.callees
 	s.Unanswered = sv.stored * c.unanswered(nodeOf(name), from, to, groups)
 	for _, g := range groups {
@@ -321,7 +322,7 @@ func (c *siteCounts) during(name traffic.Service, from, to int, groups []*group)
 			s.Culprit = words.DependencyLabel(g.members[at].node())
 		}
 	}
-	return s
+	return s.Without(func(r places.Row) bool { return c.isBlamed(r.Place) })
 }
 
 // unanswered returns how many more calls to a service than usual have failed without its span in the steps [from, to).
@@ -348,30 +349,42 @@ func (c *siteCounts) unanswered(callee rollups.Node, from, to int, groups []*gro
 	return cmp.Or(byName, byTraces)
 }
 
-// fold returns the groups with one for each place that the counts blame.
-func (c *siteCounts) fold(groups []*group) []*group {
+// fold returns the groups with one for each place that the counts blame. Places that harm the same services share one,
+// or it would be chance in each round which of them gets a service. Needed by TestManyBadNodesPageOnce.
+func (c *siteCounts) fold(groups []*group, ongoing []*Finding) []*group {
 	names := slices.SortedFunc(maps.Keys(c.services), func(a, b traffic.Service) int { return cmp.Compare(a.String(), b.String()) })
+	candidates := those(groups, c.mayInclude)
+	var sites []*blamedSite
 	for {
-		candidates := those(groups, c.mayInclude)
 		var services []*places.Service
 		for _, name := range names {
 			services = append(services, c.during(name, c.from, c.to, candidates))
 		}
 		v := places.Blame(services)
-		if v == nil || len(candidates) == 0 {
-			return groups
-		}
-		parts, rest := partition(groups, func(g *group) bool { return c.mayInclude(g) && c.explains(v, g, candidates) })
-		c.blamed = append(c.blamed, v.Place)
-		if !slices.ContainsFunc(parts, (*group).maySuggestSite) { // it may explain them together with another place
-			continue
+		if v == nil {
+			break
 		}
 		s := &blamedSite{Verdict: v}
 		for _, w := range v.Witnesses {
 			s.services = append(s.services, names[slices.Index(services, w.Service)])
 		}
-		groups = append(rest, s.groupOf(parts))
+		parts, rest := partition(groups, func(g *group) bool { return c.mayInclude(g) && c.explains(v, g, candidates) })
+		if slices.ContainsFunc(parts, (*group).maySuggestSite) { // else it may explain them together with another place
+			s.parts, groups = parts, rest
+		}
+		c.blamed = append(c.blamed, v.Place)
+		if at := slices.IndexFunc(sites, s.harmsServicesOf); at >= 0 {
+			sites[at].join(s, ongoing)
+		} else {
+			sites = append(sites, s)
+		}
 	}
+	for _, s := range sites {
+		if len(s.parts) > 0 {
+			groups = append(groups, s.group())
+		}
+	}
+	return groups
 }
 
 // explains reports whether the trouble of a group arises in the place of a verdict, apart from what arises in those
@@ -426,12 +439,35 @@ func (c *siteCounts) callsWitness(v *places.Verdict, e *linked, trouble places.T
 // blamedSite is the node or the zone that a group blames.
 type blamedSite struct {
 	*places.Verdict
-	// services are its witnesses.
+	// others names the further places that are bad with it.
+	others []string
+	// services are the witnesses against them all, and parts the groups that they explain.
 	services []traffic.Service
+	parts    []*group
 }
 
-// groupOf returns one group for the parts of a site's trouble. The part that harms most leads it.
-func (s *blamedSite) groupOf(parts []*group) *group {
+// harmsServicesOf reports whether most witnesses against one of two sites have the same trouble in the other.
+func (s *blamedSite) harmsServicesOf(o *blamedSite) bool {
+	shared := tally.Count(s.services, func(w traffic.Service) bool { return slices.Contains(o.services, w) })
+	return s.Witnesses[0].Trouble == o.Witnesses[0].Trouble && 2*shared > min(len(s.services), len(o.Witnesses))
+}
+
+// join adds another site. The place that an ongoing incident blames keeps the blame. Else a zone or the first node gets it.
+func (s *blamedSite) join(o *blamedSite, ongoing []*Finding) {
+	isNew := func(site *blamedSite) bool {
+		return !slices.ContainsFunc(ongoing, func(k *Finding) bool { return k.Place != nil && k.Dependency == site.Name() })
+	}
+	if cmp.Or(cmpbool.FalseFirst(isNew(o), isNew(s)), cmp.Compare(o.Node, s.Node)) < 0 {
+		s.Verdict, o.Verdict = o.Verdict, s.Verdict
+	}
+	s.others = append(s.others, o.Name())
+	s.services = append(s.services, o.services...)
+	s.parts = append(s.parts, o.parts...)
+}
+
+// group returns one group for the parts of a site's trouble. The part that harms most leads it.
+func (s *blamedSite) group() *group {
+	parts := s.parts
 	slices.SortStableFunc(parts, func(a, b *group) int { return cmp.Compare(b.harm.score(), a.harm.score()) })
 	first := parts[slices.IndexFunc(parts, (*group).maySuggestSite)]
 	g := &group{fleet: first.fleet, line: first.line, members: slices.Clone(first.members), from: first.from, site: s}
@@ -544,6 +580,9 @@ func siteFacts(f *Finding) *Facts {
 	}
 	if s.Cluster != "" {
 		facts.Cause = clause("inCluster", s.Cluster)
+	}
+	if len(s.others) > 0 {
+		facts.Cause = append(facts.Cause, fact("otherPlaces", strings.Join(slices.Sorted(slices.Values(s.others)), ", ")))
 	}
 	return facts
 }

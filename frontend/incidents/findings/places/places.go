@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/analysis/differences"
 	"github.com/clewtrace/clew/frontend/analysis/significance"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
 )
 
 const (
@@ -105,6 +106,27 @@ type Service struct {
 	Culprit string
 	// Callees are the services that it calls, directly or not.
 	Callees []string
+}
+
+// total adds up the calls in all places.
+func (s *Service) total() (sum Row) {
+	for _, r := range s.Rows {
+		sum.Before.Add(r.Before)
+		sum.During.Add(r.During)
+	}
+	return sum
+}
+
+// Without returns a copy of a service that lacks some rows, and the unanswered calls that were meant for them.
+func (s *Service) Without(isLeftOut func(Row) bool) *Service {
+	rest := *s
+	rest.Rows = slices.DeleteFunc(slices.Clone(s.Rows), isLeftOut)
+	all, kept := s.total(), rest.total()
+	if kept.Before.All < all.Before.All {
+		expected := (all.During.All + s.Unanswered) * kept.Before.All / all.Before.All
+		rest.Unanswered = min(max(expected-kept.During.All, 0), s.Unanswered)
+	}
+	return &rest
 }
 
 // Testimony is what the calls of one service say about one trouble in one place.
@@ -204,19 +226,16 @@ func Blame(services []*Service) (best *Verdict) {
 	return best
 }
 
-// blameOneOfSeveral is for bad nodes that share the bad calls, so that none has most. It sets one aside on which enough
-// services clearly suffer, and compares the others. Needed by TestBlame.
+// blameOneOfSeveral is for bad places that share the bad calls, so that none has most. It sets all but one aside, and
+// compares that with the healthy ones. Needed by TestBlame.
 func blameOneOfSeveral(services []*Service) *Verdict {
-	all := candidates(services)
-	at := slices.IndexFunc(all, func(p Place) bool { return p.Node != "" && p.isSuspectAmong(services) })
-	if at < 0 {
+	suspects := slices.DeleteFunc(candidates(services), func(p Place) bool { return !p.isSuspectAmong(services) })
+	if len(suspects) < 2 {
 		return nil
 	}
 	var rest []*Service
 	for _, s := range services {
-		without := *s
-		without.Rows = slices.DeleteFunc(slices.Clone(s.Rows), func(r Row) bool { return r.Place == all[at] })
-		rest = append(rest, &without)
+		rest = append(rest, s.Without(func(r Row) bool { return slices.Contains(suspects[:len(suspects)-1], r.Place) }))
 	}
 	v := Blame(rest)
 	if v == nil {
@@ -228,14 +247,21 @@ func blameOneOfSeveral(services []*Service) *Verdict {
 	return v
 }
 
+// isSuspectAmong reports whether enough services clearly suffer in a place, compared with their healthy ones.
 func (p Place) isSuspectAmong(services []*Service) bool {
-	n := 0
-	for _, s := range services {
-		if max(s.Testify(p, Failing).evidence, s.Testify(p, Slow).evidence) >= minEvidence {
-			n++
-		}
-	}
-	return n >= MinServices
+	return tally.Count(services, func(s *Service) bool {
+		all := s.total()
+		return slices.ContainsFunc([]Trouble{Failing, Slow, Dead}, func(t Trouble) bool {
+			isBad := func(r Row) bool {
+				if t == Dead {
+					return 2*r.During.All*all.Before.All < r.Before.All*all.During.All
+				}
+				return 2*r.During.share(t) > all.During.share(t)
+			}
+			isBadThere := slices.ContainsFunc(s.Rows, func(r Row) bool { return r.Place == p && isBad(r) })
+			return isBadThere && s.Without(func(r Row) bool { return r.Place != p && isBad(r) }).Testify(p, t).evidence >= minEvidence
+		})
+	}) >= MinServices
 }
 
 // addLesserWitnesses adds the services that clearly suffer in a blamed place, but as much elsewhere, as on a second bad

@@ -37,9 +37,15 @@ func TestBlame(t *testing.T) {
 		"a node":            {func(_ *Service, r *Row, _, node int) { fail(r, node == 2, 60) }, "n2"},
 		"a zone":            {func(_ *Service, r *Row, _, node int) { fail(r, node/2 == 1, 60) }, "z1"},
 		"two nodes alike":   {func(_ *Service, r *Row, _, node int) { fail(r, node == 0 || node == 2, 60) }, "n2"},
+		"half of the nodes": {func(_ *Service, r *Row, _, node int) { fail(r, node%2 == 0, 60) }, "n4"},
+		"all nodes but one": {func(_ *Service, r *Row, _, node int) { fail(r, node > 0, 60) }, "n5"},
 		"only two services": {func(_ *Service, r *Row, service, node int) { fail(r, node == 2 && service < 2, 60) }, ""},
 		"pods on any node":  {func(_ *Service, r *Row, service, node int) { fail(r, node == service, 60) }, ""},
 		"everywhere":        {func(_ *Service, r *Row, _, _ int) { fail(r, true, 60) }, ""},
+		"two zones without names of nodes": {func(_ *Service, r *Row, _, node int) {
+			r.Node = ""
+			fail(r, node < 4, 60)
+		}, "z1"},
 		"the only node of a zone": {func(_ *Service, r *Row, _, node int) {
 			r.Zone = fmt.Sprint("z", node)
 			fail(r, node == 2, 60)
@@ -69,6 +75,12 @@ func TestBlame(t *testing.T) {
 				s.Unanswered = 100
 			}
 		}, "n2"},
+		"three dead nodes": {func(s *Service, r *Row, _, node int) {
+			if node%2 == 0 {
+				r.During = Calls{}
+				s.Unanswered = 300
+			}
+		}, "n4"},
 		"a dead node whose neighbour calls it": {func(s *Service, r *Row, service, node int) {
 			s.Callees = []string{"s5"}
 			s.Culprit = s.Name

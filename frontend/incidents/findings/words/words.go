@@ -74,6 +74,7 @@ var Wordings = map[string]string{
 	"placeSlow":    "Requests to $1 services ${are|were} slow",
 	"placeDown":    "Requests to $1 services ${fail|failed}", // only stored incidents have it
 	"inCluster":    "It ${is|was} in the cluster $1.",
+	"otherPlaces":  "The same trouble ${is|was} also seen on $1.",
 	"failThere":    " ${is|was} at fault: $1 of the calls there ${fail|failed}, and $2 elsewhere.",
 	"slowThere":    " ${is|was} at fault: $1 of the calls there ${are|were} slow, and $2 elsewhere.",
 	"placeSilent":  " ${is|was} down: its pods ${send|sent} no spans, and calls to their services ${get|got} no answer.",
