@@ -235,6 +235,7 @@ func (e *condition) factor() float64 {
 }
 
 // escalates reports whether a condition began after another subject's was noticed, and does far more harm.
+// Needed by TestWorseFaultOfAnotherCallerIsANewIncident.
 func (e *linked) escalates(mild *linked) bool {
 	if e.isCount() || mild.isCount() || e.as == Creep || e.from <= mild.noticed || e.from-mild.from < changes.LastingSteps {
 		return false

@@ -123,7 +123,7 @@ func (fl *fleet) repeatConditions(sv *service, least float64) (found []*conditio
 }
 
 // withoutHastyRepeats drops the rises of calls for each request that have lasted one step, unless their service is slow.
-// Its callee would otherwise get an incident for that minute.
+// Its callee would otherwise get an incident for that minute. Needed by TestOneMinuteOfCheapRepeatsIsNoIncident.
 func withoutHastyRepeats(all []*condition) []*condition {
 	return slices.DeleteFunc(slices.Clone(all), func(e *condition) bool {
 		slows := func(o *condition) bool {

@@ -145,6 +145,18 @@ func TestHarmOfTwoFaultsBehindOneRoute(t *testing.T) {
 	}
 }
 
+// The fault is too brief to page, so its harm is estimated from traces.
+func TestHarmOfEntriesBehindSidecarsAddsUp(t *testing.T) {
+	f := newWorld(t).run(16, 60, func(m, i int) *step {
+		service := pick(i < 30, "cart", "stock")
+		call := query(3).failing(m == -4 && i%30 < 12, "read only")
+		return envoy(service, 1, server(service, 5, call).passing())
+	}).find(true)[0]
+	if math.Abs(f.Harm.Lost-24) > 3 {
+		t.Errorf("%g requests are lost, want 24", f.Harm.Lost)
+	}
+}
+
 // The database fails for requests and for messages alike.
 func TestMessagesAreNoRequests(t *testing.T) {
 	f := newWorld(t).run(20, 30, func(m, i int) *step {

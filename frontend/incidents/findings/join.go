@@ -256,6 +256,7 @@ func (f *finder) seed(fl *fleet, e *condition, c *paging.Condition) bool {
 }
 
 // seedHarm completes a seed, and reports whether the timeline has a baseline for it.
+// Needed by TestFailuresOfRareRoutesAreExplained.
 func (f *finder) seedHarm(fl *fleet, e *condition, c *paging.Condition) bool {
 	sv := fl.services[fl.serviceOfEntry(c)]
 	if sv == nil {

@@ -551,3 +551,13 @@ func TestLaterMoveHidesNoEarlierFall(t *testing.T) {
 		t.Fatal(err, outline(a.Findings))
 	}
 }
+
+// No route has enough failures for a condition of its own.
+func TestFailuresOfRareRoutesAreExplained(t *testing.T) {
+	found := newWorld(t).run(40, 60, func(m, i int) *step {
+		return named(fmt.Sprint("r", i%30), server("web", 5)).failing(m >= -3 && i < 4, "bug")
+	}).expect(true, "errors web own -3..")
+	if found[0].Provisional {
+		t.Errorf("the finding is provisional: %s", found[0].Summary)
+	}
+}

@@ -137,6 +137,20 @@ func TestBrokenRouteInAnUnfinishedMinute(t *testing.T) {
 	}
 }
 
+// Other users make up for the requests that edge loses, so that only its callee shows the loss.
+func TestRefusalsThatOnlyACalleeShowsAreLosses(t *testing.T) {
+	found := newWorld(t).run(12, 60, func(m, i int) *step {
+		if i >= 20 {
+			return pick(i < 40 || m >= -3, server("edge", 1).answering(200), nil)
+		}
+		code := pick(m >= -3, 404, 200)
+		return server("edge", 1, client(1, answer("/books/1", code))).answering(code)
+	}).expect(true, "status web 404 own -3..")
+	if lost := found[0].Harm.Lost; lost < 50 {
+		t.Errorf("%g requests are lost, want about 60", lost)
+	}
+}
+
 // Other users make up for the calls that web loses, so that only its caller shows the loss.
 func TestForwardedRefusalsPageOnce(t *testing.T) {
 	found := newWorld(t).run(12, 60, func(m, i int) *step {
@@ -250,6 +264,12 @@ func TestRepeatedCallsAreOneIncident(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestOneMinuteOfCheapRepeatsIsNoIncident(t *testing.T) {
+	newWorld(t).run(12, 24, func(m, _ int) *step {
+		return server("cart", 100, slices.Repeat([]*step{query(0.1)}, pick(m >= -1, 16, 1))...)
+	}).expect(true, "")
 }
 
 func TestSlowCalleeThatIsAskedTwiceKeepsTheBlame(t *testing.T) {

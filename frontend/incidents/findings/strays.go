@@ -208,6 +208,7 @@ func unmarkNeededCalls(conditions []*traced) {
 }
 
 // withStraysLeft returns a copy of a fleet without the strays that a condition or traces have shown to be harm.
+// Needed by TestRefusalsThatOnlyACalleeShowsAreLosses.
 func (fl *fleet) withStraysLeft(conditions []*traced) *fleet {
 	next := *fl
 	next.strays = those(fl.strays, func(stray *condition) bool {

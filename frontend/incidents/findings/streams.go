@@ -10,14 +10,13 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// A stream that does not open needs the baseline of other spans.
-
 // A span counts in the minute in which it starts. So a restart that cuts all open streams looks like a fault since the
 // oldest was opened, and seems to go on until the new ones have spans. If they cannot be opened again, those attempts fail.
 
 func (s *subject) isStream() bool { return slices.Contains(s.classes, derived.ClassStream) }
 
 // addOpenedStreams gives the attempts that open no stream their baseline. Those are requests, of which none succeeds.
+// Needed by TestStreams.
 func (fl *fleet) addOpenedStreams(sv *service) {
 	for _, streams := range sv.waits {
 		id := streams.identity
@@ -34,13 +33,14 @@ func (fl *fleet) addOpenedStreams(sv *service) {
 	}
 }
 
-// lasts reports whether the spans of a series are streams, or take as long at times.
+// lasts reports whether the spans of a series are streams, or take as long at times. Needed by TestWorkIsJudgedWhenItEnds.
 func lasts(s *rollups.Series) bool {
 	isLong := func(p rollups.Point) bool { return p.Durations.Seconds() >= longSeconds*p.Calls }
 	return s.Facts.Has(derived.Stream) || slices.ContainsFunc(s.Points, isLong)
 }
 
 // withoutCutStreams drops the conditions whose failures are streams, or work that is usually long, and have ended at one moment.
+// Needed by TestStreams.
 func (fl *fleet) withoutCutStreams(conditions []*condition) []*condition {
 	return slices.DeleteFunc(conditions, func(e *condition) bool {
 		if e.what() != Errors || e.apart != derived.RoleWait && e.usual.Quantile(0.5) < longSeconds {
@@ -55,7 +55,7 @@ func (fl *fleet) withoutCutStreams(conditions []*condition) []*condition {
 }
 
 // failedStreamsOf returns the points in the time of a condition. Edges do not tell streams from other waits, so for a
-// dependency they are those of all client spans.
+// dependency they are those of all client spans. Needed by TestWorkIsJudgedWhenItEnds.
 func (fl *fleet) failedStreamsOf(e *condition) []rollups.Point {
 	points := slices.Clone(e.failedStreams)
 	sv := fl.services[e.service]

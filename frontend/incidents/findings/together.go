@@ -45,7 +45,7 @@ func (g *group) trouble() troubleTest {
 func (s *span) asTarget() target { return target{identity: s.identity, address: s.address} }
 
 // failsLike reports whether a span fails as most of some origins do. One that passes on a failure has another trouble
-// than those that fail by themselves.
+// than those that fail by themselves. Needed by TestFaultsInOtherRequestsAreNoCompanions.
 func (s *span) failsLike(origins []*span) bool {
 	if len(origins) == 0 || !s.wentWrong() {
 		return false
@@ -58,13 +58,13 @@ func (s *span) mayPassOnFailure() bool {
 }
 
 // isSlowLike reports whether a span takes over half as long as most of some origins. So must its own time, or it only
-// waits for another trouble.
+// waits for another trouble. Needed by TestFaultsInOtherRequestsAreNoCompanions.
 func (s *span) isSlowLike(origins []*span) bool {
 	isAlike := func(o *span) bool { return 2*s.duration > o.duration && 2*s.own >= o.own }
 	return 2*tally.Count(origins, isAlike) > len(origins)
 }
 
-// harmAt returns a test for the harmed requests of a paging condition.
+// harmAt returns a test for the harmed requests of a paging condition. Needed by TestUnexplainedHarmBehindAProxyPagesOnce.
 func (fl *fleet) harmAt(c *paging.Condition) troubleTest {
 	return func(s *span) bool {
 		switch {
@@ -78,6 +78,7 @@ func (fl *fleet) harmAt(c *paging.Condition) troubleTest {
 }
 
 // isOneFaultWith reports whether two groups began together, and the requests that one harms have the trouble of the other.
+// Needed by TestTroublesOfTheSameRequestsPageOnce.
 func (g *group) isOneFaultWith(o *group) bool {
 	areClose := g.line == o.line && max(g.since()-o.since(), o.since()-g.since()) <= changes.MaxGapSteps
 	if !areClose || g.fleet.beganApart(g.lead().traced, o.lead().traced) {
@@ -86,7 +87,7 @@ func (g *group) isOneFaultWith(o *group) bool {
 	return g.trouble().hits(o.origins()) || o.trouble().hits(g.origins())
 }
 
-// markCompanions sets Companions in the findings of groups that may page.
+// markCompanions sets Companions in the findings of groups that may page. Needed by TestTroublesOfTheSameRequestsPageOnce.
 func markCompanions(found []*Finding) {
 	mayPage := func(f *Finding) bool { return f.Until == 0 && f.Severity != Minor && len(f.group.origins()) > 0 }
 	found = slices.DeleteFunc(slices.Clone(found), func(f *Finding) bool { return !mayPage(f) })

@@ -31,3 +31,13 @@ func TestFaultsInOtherRequestsAreNoCompanions(t *testing.T) {
 		})
 	}
 }
+
+// The calls of cart stay as slow as they were, so only the harm shows that the database has become far worse.
+func TestWorseFaultOfAnotherCallerIsANewIncident(t *testing.T) {
+	newWorld(t).run(40, 40, func(m, i int) *step {
+		if i < 20 {
+			return server("cart", 5, query(pick(m >= -25, 100.0, 4)))
+		}
+		return server("stock", 5, query(pick(m >= -6, 3000.0, 4)))
+	}).expect(true, "slow stock pg dependency -6..; slow cart pg dependency -25..")
+}

@@ -120,7 +120,7 @@ func (s *span) entry() *span {
 	return s
 }
 
-// outermost returns the first span of the wrappers around s, or s itself.
+// outermost returns the first span of the wrappers around s, or s itself. Needed by TestHarmOfEntriesBehindSidecarsAddsUp.
 func (s *span) outermost() *span {
 	for s.awaited && s.parent.service == s.service && s.parent.role == derived.RoleRepeat {
 		s = s.parent

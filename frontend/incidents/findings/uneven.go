@@ -14,7 +14,7 @@ import (
 // querier's cache keeps little for each block, and a round scans only the new spans.
 
 // unevenServices returns the sorted names of the services whose parts are worth examining by the minute in a timeline.
-// fl has all services, in steps of any length.
+// fl has all services, in steps of any length. Needed by TestBadPodShowsInItsRoutesTogether and TestRoundKeepsAnOldBadPod.
 func (f *finder) unevenServices(ctx context.Context, fl *fleet, line *timeline) []string {
 	uneven, err := f.screenParts(ctx, fl, line)
 	f.noteFailure(ctx, err, LackCheckFailed, partsUnjudged)
@@ -67,7 +67,7 @@ func (f *finder) screenParts(ctx context.Context, fl *fleet, line *timeline) ([]
 }
 
 // firstScreened returns the minute from which the parts of a fleet are screened. isCut reports that the spans of some
-// earlier minutes were too many, so that a change may have begun before.
+// earlier minutes were too many, so that a change may have begun before. Needed by TestPartIsFoundAfterARoundInTheFuture.
 func (f *finder) firstScreened(fl *fleet, line *timeline) (first rollups.Minute, isCut bool) {
 	wanted := line.minute(max(line.fresh-changes.MaxOnsetSteps, 0))
 	if followed := f.request.Followed; !followed.IsZero() && line.end.Equal(f.request.End) {

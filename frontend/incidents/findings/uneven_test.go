@@ -177,3 +177,16 @@ func TestBadPodOutlastsTheFaultOfAll(t *testing.T) {
 		t.Errorf("got %q, want an ongoing finding for cart-0", outline(found))
 	}
 }
+
+// A round screens only its newest minutes, in which the pod is no worse than just before.
+func TestRoundKeepsAnOldBadPod(t *testing.T) {
+	w := newWorld(t).run(70, 200, func(m, i int) *step {
+		return server("cart", 10).failing(m >= -50 && i == 0, "bug").in("k8s.pod.name", fmt.Sprint("cart-", (i+48)/50))
+	})
+	known := w.expect(true, "errors cart own -50..")
+	r := Request{Start: now.Add(-10 * time.Minute), End: now, Causes: true, Ongoing: known, Followed: now.Add(-time.Minute)}
+	a, err := Find(t.Context(), w.querier, tenant.Single, r)
+	if err != nil || outline(a.Findings) != outline(known) {
+		t.Errorf("%v; got %+v", err, a)
+	}
+}

@@ -19,6 +19,7 @@ import (
 func (e *linked) blamesCaller() bool { return e.ownPool || e.ownVersion != "" }
 
 // markOwnVersions sets ownVersion in the conditions whose failed calls to a dependency all come from one version.
+// Needed by TestBadVersionBesideAnOutage.
 func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, conditions []*linked) {
 	checked := map[*linked]bool{}
 	checks := 0
@@ -54,6 +55,7 @@ func (f *finder) markOwnVersions(ctx context.Context, fl *fleet, conditions []*l
 }
 
 // accountsFor reports whether most of the slow calls of another condition can be the failed ones of e.
+// Needed by TestFailedCallsOfOneVersion.
 func (e *linked) accountsFor(slow *linked) bool {
 	return slow.ownHarm().Delayed <= 2*e.during.Bad[tally.Failed]
 }
