@@ -186,8 +186,8 @@ func (s *Store) unlessDeleted(ctx context.Context, t tenant.ID, e *Entry) (*dele
 	return d, nil
 }
 
-// Read returns an archived trace as OTLP TracesData, and the redactions that it has applied. It returns nil
-// if the trace is not archived or is deleted. The bytes are charged to the memory account of ctx.
+// Read returns an archived trace as OTLP TracesData, which may repeat spans, and the redactions that it has applied. It
+// returns nil if the trace is not archived or is deleted. The bytes are charged to the memory account of ctx.
 func (s *Store) Read(ctx context.Context, t tenant.ID, id trace.ID) ([]byte, redaction.List, error) {
 	for maxAge, missing := cacheAge, ""; ; maxAge = 0 {
 		e, err := s.listedEntry(ctx, t, id, maxAge)
@@ -204,9 +204,12 @@ func (s *Store) Read(ctx context.Context, t tenant.ID, id trace.ID) ([]byte, red
 		if failed := check.Wait(); d == nil {
 			return nil, nil, failed
 		}
-		if errors.Is(err, backend.ErrNotFound) && e.Object != missing { // the object may have been replaced
-			missing = e.Object
-			continue
+		if errors.Is(err, backend.ErrNotFound) {
+			if e.Object != missing { // the object may have been replaced
+				missing = e.Object
+				continue
+			}
+			data, err = s.readReplaced(ctx, t, e, err)
 		}
 		if err == nil {
 			data, err = d.redactions.Strip(ctx, data)
@@ -290,7 +293,8 @@ func (s *Store) Release(ctx context.Context, t tenant.ID, id trace.ID) (found bo
 	if err := s.remove(ctx, t, []Entry{*e}); err != nil {
 		return true, err
 	}
-	return true, errors.Join(s.sweep(ctx, t), s.ReleaseRecords(ctx, t))
+	_, err = s.sweep(ctx, t)
+	return true, errors.Join(err, s.ReleaseRecords(ctx, t))
 }
 
 // remove drops entries and starts a new epoch, so that sweep can delete their objects.

@@ -438,6 +438,52 @@ func TestHangingStoreDelaysOnlyTheFirstLookup(t *testing.T) {
 	})
 }
 
+// TestChangeDuringBackup copies the index after a trace has changed, and only the objects that were there before.
+func TestChangeDuringBackup(t *testing.T) {
+	f := newFixture(t)
+	f.add(1, 1, 2)
+	f.add(2, 1)
+	f.Commit(manifest.AddPin{Name: "backup"})
+	listed := f.keys()
+	f.add(1, 3)
+	f.purge("")
+	for _, key := range f.keys() {
+		if !slices.Contains(listed, key) {
+			_ = f.Store.Delete(t.Context(), key)
+		}
+	}
+	f.Commit(manifest.DropPin{Name: "backup"})
+	at.Must(f.s.Release(t.Context(), at.Tenant, at.ID(2)))
+	if n := f.count(1); n != 2 {
+		t.Errorf("the backup has %d spans, want the 2 from before the pin", n)
+	}
+
+	restore := f.Store.Backup()
+	if f.add(1, 4); f.count(1) != 3 {
+		t.Errorf("with a late span, the trace has %d", f.count(1))
+	}
+	restore()
+	f.Tombstone(manifest.AddTombstone{Traces: []trace.ID{at.ID(1)}, Attribute: "span.password"})
+	if f.purge("span.password"); f.count(1) != 2 || f.stores("secret-1.") {
+		t.Errorf("objects after a redaction: %q", f.keys())
+	}
+}
+
+func TestRedactionWaitsForBackup(t *testing.T) {
+	f := newFixture(t)
+	f.add(1, 1)
+	f.Commit(manifest.AddPin{Name: "backup"})
+	f.Tombstone(manifest.AddTombstone{Traces: []trace.ID{at.ID(1)}, Attribute: "span.password"})
+	done, why, err := f.s.Purge(t.Context(), at.Tenant, &deletion.Record{ID: ulid.Make(), Attribute: "span.password"})
+	if done || !strings.Contains(why, "pin") || err != nil {
+		t.Errorf("with a pin: %t, %q, %v", done, why, err)
+	}
+	f.Commit(manifest.DropPin{Name: "backup"})
+	if f.purge("span.password"); f.count(1) != 1 || f.stores("secret-1.") {
+		t.Errorf("objects after the purge: %q", f.keys())
+	}
+}
+
 func TestDamage(t *testing.T) {
 	f := newFixture(t)
 	f.add(1, 1)

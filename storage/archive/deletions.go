@@ -120,19 +120,22 @@ func (s *Store) Purge(ctx context.Context, t tenant.ID, r *deletion.Record) (don
 			return false, "", err
 		}
 	}
+	round := string(t) + "/" + r.ID.String() + "/" + r.Purge.Round
 	if r.Attribute != "" {
-		round := string(t) + "/" + r.ID.String() + "/" + r.Purge.Round
 		if left, err := s.redact(ctx, t, x.Traces, s.purged.of(round)); err != nil || left > 0 {
 			return false, "traces are being rewritten", err
 		}
-		s.purged.end(round)
 		if hasIndex { // the replaced objects must belong to an earlier epoch
 			if err := s.remove(ctx, t, nil); err != nil {
 				return false, "", err
 			}
 		}
 	}
-	err = s.sweep(ctx, t)
+	held, err := s.sweep(ctx, t)
+	if held && (r.Attribute != "" || r.Kind == deletion.All) { // no other deletion has data in a trace that is still archived
+		return false, "a pin keeps earlier versions of archived traces: release it", err
+	}
+	s.purged.end(round)
 	return err == nil, "", err
 }
 

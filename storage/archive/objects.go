@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -162,7 +161,8 @@ func (s *Store) rewrite(ctx context.Context, t tenant.ID, r *rewrite) (Entry, er
 	return e, s.commit(ctx, t, r, e)
 }
 
-// base returns the entry and the spans that a rewrite starts from. The entry is zero for a new trace.
+// base returns the entry and the spans that a rewrite starts from. The entry is zero for a new trace. If its object is
+// missing, base adds the spans of the trace's other objects to r.more.
 func (s *Store) base(ctx context.Context, t tenant.ID, r *rewrite) (Entry, []byte, error) {
 	if r.old == nil {
 		return Entry{}, nil, nil
@@ -173,6 +173,14 @@ func (s *Store) base(ctx context.Context, t tenant.ID, r *rewrite) (Entry, []byt
 	stored, err := s.readObject(ctx, t, r.old)
 	if err != nil {
 		lost, err := s.lost(ctx, t, r.old, err)
+		if lost && errors.Is(err, backend.ErrNotFound) {
+			var replaced []byte
+			if replaced, err = s.readReplaced(ctx, t, r.old, err); err == nil {
+				r.more = append(replaced, r.more...)
+				return *r.old, nil, nil
+			}
+			lost = errors.Is(err, backend.ErrNotFound) || errors.Is(err, ErrDamaged)
+		}
 		if !lost || r.note == nil || len(r.more) == 0 { // a user repairs an entry by archiving the trace again
 			return Entry{}, nil, err
 		}
@@ -227,43 +235,62 @@ func (s *Store) commit(ctx context.Context, t tenant.ID, r *rewrite, e Entry) er
 		return nil
 	})
 	failpoint.Reach("archive-committed")
-	unused := before.Object
-	if errors.Is(err, errStale) || errors.Is(err, ErrFull) {
-		unused = e.Object
-	} else if err != nil { // the outcome is unknown, so both objects stay until the next sweep
-		return err
-	}
-	if unused != "" && e.Object != before.Object {
-		_ = s.store.Delete(ctx, prefix(t)+unused) // otherwise the next sweep deletes it
+	// What is not deleted here stays until the next sweep. After other errors the outcome is unknown, so that is both objects.
+	switch {
+	case e.Object == before.Object:
+	case errors.Is(err, errStale), errors.Is(err, ErrFull):
+		_ = s.store.Delete(ctx, prefix(t)+e.Object)
+	case err == nil && before.Object != "":
+		if pinned, unknown := s.isPinned(ctx, t); !pinned && unknown == nil {
+			_ = s.store.Delete(ctx, prefix(t)+before.Object)
+		}
 	}
 	return err
 }
 
 // sweep deletes the objects of other epochs that the index does not name. It lists them before it reads the
-// index, so it sees no object of a later epoch.
-func (s *Store) sweep(ctx context.Context, t tenant.ID) error {
+// index, so it sees no object of a later epoch. The objects of an archived trace stay if its own is missing, and
+// during a backup. held reports the latter.
+func (s *Store) sweep(ctx context.Context, t tenant.ID) (held bool, err error) {
 	failpoint.Reach("archive-sweep")
-	var keys []string
-	err := s.store.List(ctx, prefix(t), func(o backend.Object) error {
-		keys = append(keys, o.Key)
+	var names []string
+	err = s.store.List(ctx, prefix(t), func(o backend.Object) error {
+		names = append(names, strings.TrimPrefix(o.Key, prefix(t)))
 		return nil
 	})
 	if err != nil {
-		return err
+		return false, err
 	}
 	x, err := s.readIndex(ctx, t, nil)
 	if err != nil {
-		return err
+		return false, err
 	}
-	keys = slices.DeleteFunc(keys, func(key string) bool {
-		name := strings.TrimPrefix(key, prefix(t))
+	pinned, err := s.isPinned(ctx, t)
+	if err != nil {
+		return false, err
+	}
+	var keys []string
+	for _, name := range names {
 		traceID, _, _ := strings.Cut(name, "-")
 		epoch, isTrace := epochOf(name)
-		e := x.entry(traceID)
-		return !isTrace || x.tag != "" && epoch == x.Epoch || e != nil && e.Object == name
-	})
-	if len(keys) == 0 {
-		return nil
+		switch e := x.entry(traceID); {
+		case !isTrace, x.tag != "" && epoch == x.Epoch:
+		case e == nil:
+			keys = append(keys, prefix(t)+name)
+		case e.Object == name:
+		case pinned:
+			held = true
+		default:
+			_, err := s.store.Stat(ctx, prefix(t)+e.Object) // it may be newer than the listing
+			if err == nil {
+				keys = append(keys, prefix(t)+name)
+			} else if !errors.Is(err, backend.ErrNotFound) {
+				return false, err
+			}
+		}
 	}
-	return s.store.Delete(ctx, keys...)
+	if len(keys) == 0 {
+		return held, nil
+	}
+	return held, s.store.Delete(ctx, keys...)
 }

@@ -29,7 +29,8 @@ func (s *Store) ReleaseRecords(ctx context.Context, owner tenant.ID) error {
 	if err := s.remove(ctx, owner.Logs(), released); err != nil {
 		return err
 	}
-	return s.sweep(ctx, owner.Logs())
+	_, err = s.sweep(ctx, owner.Logs())
+	return err
 }
 
 // noteForRecords returns the note of a new entry in a companion's archive, or nil if the trace is not archived or is
