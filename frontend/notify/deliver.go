@@ -192,7 +192,13 @@ func (c *courier) round(ctx context.Context, send bool) (wakeAt time.Time, err e
 func (c *courier) newPlan(ctx context.Context, box *outbox) *plan {
 	p := &plan{courier: c, box: box, file: c.usedFile, routes: c.routesOf(c.usedFile, c.id), offer: c.inbox.get(), now: time.Now(),
 		missing: map[string]time.Time{}, claims: map[claim]time.Time{}, leftOut: map[string]bool{}}
-	p.lag = sync.OnceValue(func() time.Duration { return c.o.Clock.Lag(ctx) })
+	lags := map[time.Duration]time.Duration{}
+	p.lag = func(age time.Duration) time.Duration {
+		if _, isKnown := lags[age]; !isKnown {
+			lags[age] = c.o.Clock.LagFor(ctx, age)
+		}
+		return lags[age]
+	}
 	p.behind = sync.OnceValue(func() time.Duration {
 		d, _ := c.o.Clock.Behind(ctx) // the outbox cannot be saved without the store either
 		return d

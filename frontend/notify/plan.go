@@ -27,8 +27,8 @@ type plan struct {
 	routes receivers.Routes
 	offer  *offered // may be nil
 	now    time.Time
-	lag    func() time.Duration // storeclock.Clock.Lag, which may ask the store
-	behind func() time.Duration // storeclock.Clock.Behind, likewise
+	lag    func(age time.Duration) time.Duration // storeclock.Clock.LagFor, which may ask the store
+	behind func() time.Duration                  // storeclock.Clock.Behind, likewise
 
 	// room is how many bytes the entries of the source may still grow. addNew sets it.
 	room int
@@ -51,7 +51,7 @@ func (p *plan) wakeIn(d time.Duration) {
 // passed reports whether a stored time is longer ago than age by both the machine's and the store's clock.
 func (p *plan) passed(millis int64, age time.Duration) bool {
 	over := p.now.Sub(time.UnixMilli(millis)) - age
-	return over > 0 && over > p.lag()
+	return over > 0 && over > p.lag(age)
 }
 
 // entries returns those of the source.

@@ -37,7 +37,7 @@ func (w *worker) keptWindow(ctx context.Context, l *objective.Ledger, at time.Ti
 	if whole <= window {
 		return window
 	}
-	return min(whole, window+w.o.Clock.Lag(ctx))
+	return min(whole, window+w.o.Clock.LagFor(ctx, window))
 }
 
 // runObjectives updates a ledger and the alerts of the objectives that share it, until ctx ends. It holds one of

@@ -240,7 +240,7 @@ func (w *worker) expireLedgers(ctx context.Context, rules *tenantRules) {
 		grace = objective.MaxWindow
 	}
 	for key, l := range s.Ledgers {
-		if needed[key] == nil && w.o.Clock.Passed(ctx, l.To.Time().Add(grace)) {
+		if needed[key] == nil && w.o.Clock.Passed(ctx, l.To.Time(), grace) {
 			w.stateMu.Lock()
 			delete(w.state.Ledgers, key)
 			w.stateMu.Unlock()

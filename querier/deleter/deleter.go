@@ -304,5 +304,5 @@ func (d *Deleter) scanTenant(ctx context.Context, id tenant.ID) (cleaned bool, e
 
 // isOld reports whether a request has outlived dryRunLifetime.
 func (d *Deleter) isOld(ctx context.Context, request ulid.ULID) bool {
-	return d.o.Clock.Passed(ctx, request.Timestamp().Add(dryRunLifetime))
+	return d.o.Clock.Passed(ctx, request.Timestamp(), dryRunLifetime)
 }

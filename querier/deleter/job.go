@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storeclock"
 )
 
 const (
@@ -91,10 +92,8 @@ func (j *job) masked(messages []string) (out incomplete) {
 func (j *job) attempt(ctx context.Context) error {
 	r, err := deletion.Get(ctx, j.o.Store, j.tenant, j.id)
 	switch {
-	case errors.Is(err, backend.ErrNotFound) && !j.o.Clock.Passed(ctx, j.id.Timestamp().Add(abandonedAfter)):
-		return nil // it is being created, and the next poll looks again
 	case errors.Is(err, backend.ErrNotFound):
-		return deletion.MarkMatched(ctx, j.o.Store, j.tenant, j.id)
+		return j.forgetIfAbandoned(ctx)
 	case err != nil:
 		return err
 	}
@@ -109,6 +108,20 @@ func (j *job) attempt(ctx context.Context) error {
 		}
 	}
 	return deletion.MarkMatched(ctx, j.o.Store, j.tenant, j.id)
+}
+
+// forgetIfAbandoned is for a request without a record. If it is still being created, the next poll looks again.
+func (j *job) forgetIfAbandoned(ctx context.Context) error {
+	marked, err := deletion.UnmatchedSince(ctx, j.o.Store, j.tenant, j.id)
+	switch {
+	case errors.Is(err, backend.ErrNotFound):
+		return nil
+	case err != nil:
+		return err
+	case j.o.Clock.Passed(ctx, storeclock.Stamp(marked, j.id.Timestamp()), abandonedAfter):
+		return deletion.MarkMatched(ctx, j.o.Store, j.tenant, j.id)
+	}
+	return nil
 }
 
 // advance takes the record to its next state.

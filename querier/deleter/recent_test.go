@@ -32,7 +32,7 @@ func TestScanRecent(t *testing.T) {
 	}
 }
 
-// TestScanWithWrongClock has a dry run and a request without a record, which are old by one clock, or by both.
+// TestScanWithWrongClock has a dry run that is old by one clock, or by both.
 func TestScanWithWrongClock(t *testing.T) {
 	const old = 30 * 24 * time.Hour
 	for _, c := range []struct{ byMachine, byStore time.Duration }{{0, 0}, {old, 0}, {0, old}, {old, old}} {
@@ -55,8 +55,18 @@ func TestScanWithWrongClock(t *testing.T) {
 				t.Errorf("%+v, restored %t: the marks are %v, and the dry run gives %v", c, restored, marks, err)
 			}
 		}
+	}
+}
 
-		r.ID, r.DryRun = ulid.MustNewDefault(r.ID.Timestamp()), false
+// TestRequestWithoutRecord stops between the two writes of a request. Only one that is old by the clocks of both its frontend
+// and the store is forgotten.
+func TestRequestWithoutRecord(t *testing.T) {
+	const old = 2 * abandonedAfter
+	for _, c := range []struct{ byFrontend, byStore time.Duration }{{0, 0}, {old, 0}, {0, old}, {old, old}} {
+		age := c.byStore
+		l := labOn(t, &backendtest.Memory{Now: func() time.Time { return time.Now().Add(-age) }})
+		ctx := t.Context()
+		r := &deletion.Record{ID: ulid.MustNewDefault(time.Now().Add(-c.byFrontend)), Tenant: acme, Kind: deletion.ByQuery, Query: aliceQuery}
 		writes := 0
 		_ = deletion.Create(ctx, l.store.Client(func(_, _ string, do func() error) error {
 			if writes++; writes > 1 {
@@ -64,8 +74,9 @@ func TestScanWithWrongClock(t *testing.T) {
 			}
 			return do()
 		}), r)
-		l.check(p.job(r.ID).attempt(ctx))
-		if waiting := must(deletion.Unmatched(ctx, l.store, acme)); (len(waiting) > 0) != kept {
+		age = 0
+		l.check(l.start(nil).job(r.ID).attempt(ctx))
+		if waiting := must(deletion.Unmatched(ctx, l.store, acme)); (len(waiting) > 0) != (min(c.byFrontend, c.byStore) < old) {
 			t.Errorf("%+v: %v wait for their records", c, waiting)
 		}
 	}

@@ -207,6 +207,13 @@ func Unmatched(ctx context.Context, store backend.Store, id tenant.ID) ([]ulid.U
 	return namesIn(ctx, store, id, matchingFolder)
 }
 
+// UnmatchedSince returns when Create has added a record to the result of Unmatched, by the store's clock. The error is
+// backend.ErrNotFound if it is not in that result.
+func UnmatchedSince(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.ULID) (time.Time, error) {
+	o, err := store.Stat(ctx, keyOf(id, matchingFolder, deletion))
+	return o.Modified, err
+}
+
 // MarkMatched removes a record from the result of Unmatched.
 func MarkMatched(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.ULID) error {
 	return store.Delete(ctx, keyOf(id, matchingFolder, deletion))

@@ -177,10 +177,11 @@ func (c *Clock) readSoon(ctx context.Context) (Reading, error) {
 	return c.Read(ctx)
 }
 
-// Passed reports whether a time has passed by both clocks. It asks the store only if it has by the machine's.
-func (c *Clock) Passed(ctx context.Context, t time.Time) bool {
-	since := c.o.Now().Sub(t)
-	return since > 0 && since > c.Lag(ctx)
+// Passed reports whether a retention has passed since a date by both clocks, as LagFor judges that. It asks the store only
+// if it has by the machine's.
+func (c *Clock) Passed(ctx context.Context, date time.Time, retention time.Duration) bool {
+	over := c.o.Now().Sub(date.Add(retention))
+	return over > 0 && over > c.LagFor(ctx, retention)
 }
 
 // Offset returns how far the store's clock was ahead of the machine's when it was last read.

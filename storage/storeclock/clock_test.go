@@ -59,7 +59,7 @@ func TestDisagreement(t *testing.T) {
 				if behind, isKnown := c.Behind(t.Context()); behind != max(offset, 0) || !isKnown {
 					t.Errorf("%v ahead: the machine is %v behind, known: %t", offset, behind, isKnown)
 				}
-				if c.Passed(t.Context(), r.Due.Add(time.Second)) || !c.Passed(t.Context(), r.Due.Add(-time.Second)) {
+				if c.Passed(t.Context(), r.Due, time.Second) || !c.Passed(t.Context(), r.Due.Add(-2*time.Second), time.Second) {
 					t.Errorf("%v ahead: Passed disagrees with %+v", offset, r)
 				}
 				time.Sleep(Interval)
@@ -82,7 +82,7 @@ func TestSlowOrAbsentStore(t *testing.T) {
 			return do()
 		}
 		c := l.start(Options{})
-		if c.Passed(t.Context(), time.Now().Add(-3650*day)) {
+		if c.Passed(t.Context(), time.Now().Add(-3650*day), day) {
 			t.Error("the machine's clock alone has decided")
 		}
 		down = false
@@ -90,7 +90,7 @@ func TestSlowOrAbsentStore(t *testing.T) {
 			t.Errorf("a slow store has the offset %v", c.Offset())
 		}
 		down = true
-		if time.Sleep(day); !c.Passed(t.Context(), time.Now().Add(-time.Hour)) {
+		if time.Sleep(day); !c.Passed(t.Context(), time.Now().Add(-time.Hour), time.Minute) {
 			t.Error("the time stands still while the store is down")
 		}
 	})
@@ -182,6 +182,24 @@ func TestLongJump(t *testing.T) {
 			time.Sleep(8 * time.Hour)
 			l.read(c)
 			l.ahead += 16 * time.Hour
+		}
+	})
+}
+
+// TestPassedAfterSetback has a date from a clock that was a month behind.
+func TestPassedAfterSetback(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		o := Options{DoubtJumps: true, Now: l.store.Now}
+		l.read(l.start(o))
+		l.ahead = -30 * day
+		date := l.read(l.start(o)).Store
+		l.ahead = 0
+		c := l.start(o)
+		for hours := 0; hours < 48; hours += 5 {
+			if got := c.Passed(t.Context(), date, day); got != (hours > 24) {
+				t.Errorf("after %d hours, a day has passed: %t", hours, got)
+			}
+			time.Sleep(5 * time.Hour)
 		}
 	})
 }

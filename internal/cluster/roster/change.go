@@ -75,7 +75,7 @@ func (r *Roster) GiveUp(ctx context.Context, name string, alive func(portion.Ide
 // Expire removes the ingesters that have been lost for some time by both clocks, because their spans are past
 // retention.
 func (r *Roster) Expire(ctx context.Context, clock *storeclock.Clock, age time.Duration) (*List, error) {
-	expired := func(lostAt time.Time) bool { return clock.Passed(ctx, lostAt.Add(age)) }
+	expired := func(lostAt time.Time) bool { return clock.Passed(ctx, lostAt, age) }
 	return r.change(ctx, "take those out that were lost "+age.String()+" ago of", withoutExpired(expired))
 }
 
