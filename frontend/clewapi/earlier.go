@@ -107,7 +107,11 @@ func (a *api) readPeriod(ctx context.Context, t tenant.ID, v url.Values, s subje
 	}
 	req := traffic.Request(rollups.Request{By: traffic.ByOperation | traffic.ByReason, Services: []string{v.Get("service")}, Percentiles: true})
 	return period, readPoints(ctx, reader, t, w.Requests(req), 1, out, func(got []rollups.Series) {
-		for _, series := range s.named(v, got) {
+		named, isWhole := s.named(v, got)
+		if !isWhole {
+			out.addTruncation(lacksFolded)
+		}
+		for _, series := range named {
 			if series.Role == cmp.Or(s.role, derived.RoleRequest) {
 				period.AddSpans(&series)
 			}

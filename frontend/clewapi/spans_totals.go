@@ -52,7 +52,7 @@ func (c *spanCount) countFromRollups(ctx context.Context) error {
 		return nil
 	}
 	from, to := rollups.Minute(within.Start/uint64(time.Minute)), rollups.Minute(within.End/uint64(time.Minute))
-	series, err := c.subject.readSeries(ctx, c.tenant, v, servicemap.Window{From: from, To: to}, &c.out.answer)
+	series, isWhole, err := c.subject.readSeries(ctx, c.tenant, v, servicemap.Window{From: from, To: to}, &c.out.answer)
 	if errors.As(err, new(*traceql.RequestError)) {
 		c.out.AtLeast = true
 		return nil
@@ -77,6 +77,7 @@ func (c *spanCount) countFromRollups(ctx context.Context) error {
 		stored -= storedErrors
 	}
 	c.out.Spans = max(c.out.Spans, counted)
+	c.out.AtLeast = c.out.AtLeast || !isWhole
 	c.out.Sampled = c.out.Sampled || math.Round(counted) > stored
 	return nil
 }

@@ -3,6 +3,7 @@ package clewapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -73,8 +74,8 @@ func (a *api) subjectOf(ctx context.Context, t tenant.ID, v url.Values, byVersio
 		return s, err
 	}
 	// Without the role, a query needs no facts, which older blocks have only in their spans.
-	series, err := s.readSeries(ctx, t, v, s.window.WithBefore(), out)
-	if len(series) > 0 && !slices.ContainsFunc(series, func(o rollups.Series) bool { return o.Role != s.role }) {
+	series, isWhole, err := s.readSeries(ctx, t, v, s.window.WithBefore(), out)
+	if isWhole && len(series) > 0 && !slices.ContainsFunc(series, func(o rollups.Series) bool { return o.Role != s.role }) {
 		s.role = ""
 	}
 	return s, out.unlessRefused(err, "the operation's roles are not known")
@@ -169,21 +170,37 @@ func profileOf(ctx context.Context, reader *traffic.Reader, t tenant.ID, service
 	return reader.Profile(service), err
 }
 
-// readSeries returns the totals of the service's operations that a request names, in all roles.
-func (s subject) readSeries(ctx context.Context, t tenant.ID, v url.Values, w servicemap.Window, out *answer) ([]rollups.Series, error) {
+// lacksFolded is what an answer says if it has counted an operation beside rollups.OtherOperations.
+const lacksFolded = "the service has too many operations to count each, so some calls of an operation may be counted under " + rollups.OtherOperations
+
+// errFolded reports that the rollups may lack some spans of an operation.
+var errFolded = errors.New(lacksFolded)
+
+func isFolded(s rollups.Series) bool { return s.Operation == rollups.OtherOperations }
+
+// readSeries returns the result of named for the totals of the service, in all roles.
+func (s subject) readSeries(ctx context.Context, t tenant.ID, v url.Values, w servicemap.Window, out *answer) (_ []rollups.Series, isWhole bool, err error) {
 	series, err := readTotals(ctx, s.reader, t, w, rollups.Request{By: traffic.ByOperation | traffic.ByReason, Services: []string{s.service.Service.Name}}, out)
-	return s.named(v, series), err
+	series, isWhole = s.named(v, series)
+	return series, isWhole, err
 }
 
-// named keeps the series of the service's operations that a request names.
-func (s subject) named(v url.Values, series []rollups.Series) []rollups.Series {
-	return slices.DeleteFunc(ofOneService(s.service.Service, series), func(o rollups.Series) bool {
-		return v.Has("operation") && o.Operation != v.Get("operation") || s.kind != "" && traffic.KindName(o.Kind) != s.kind
+// named keeps the series of the service's operations that a request names. Unless isWhole is set, some spans of those may
+// be counted under rollups.OtherOperations instead.
+func (s subject) named(v url.Values, series []rollups.Series) (_ []rollups.Series, isWhole bool) {
+	series = slices.DeleteFunc(ofOneService(s.service.Service, series), func(o rollups.Series) bool {
+		return s.kind != "" && traffic.KindName(o.Kind) != s.kind
 	})
+	if !v.Has("operation") {
+		return series, true
+	}
+	operation := v.Get("operation")
+	isWhole = operation == rollups.OtherOperations || !slices.ContainsFunc(series, isFolded)
+	return slices.DeleteFunc(series, func(o rollups.Series) bool { return o.Operation != operation }), isWhole
 }
 
 // counts returns the rollups of the subject's stored spans. It returns nil without a service, or if a query is not that
-// for all those spans. operation has the conditions by which the query selects an operation.
+// for all those spans. operation has the conditions by which the query selects an operation. The result may fail with errFolded.
 func (s subject) counts(ctx context.Context, t tenant.ID, v url.Values, query string, operation []string, out *answer) listing.Counts {
 	if s.service == nil || query != s.query(operation...) {
 		return nil
@@ -199,7 +216,11 @@ func (s subject) counts(ctx context.Context, t tenant.ID, v url.Values, query st
 			return nil, err
 		}
 		out.addCompleteness(&got.Completeness)
-		return slices.DeleteFunc(s.named(v, got.Series), func(o rollups.Series) bool { return o.Role != cmp.Or(s.role, o.Role) }), nil
+		series, isWhole := s.named(v, got.Series)
+		if !isWhole {
+			return nil, errFolded
+		}
+		return slices.DeleteFunc(series, func(o rollups.Series) bool { return o.Role != cmp.Or(s.role, o.Role) }), nil
 	}
 }
 

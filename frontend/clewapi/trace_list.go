@@ -228,7 +228,7 @@ func (a *api) slowestHours(ctx context.Context, t tenant.ID, l listRequest) ([]l
 		}
 		return got.Series, nil
 	}, l.counts)
-	if errors.As(err, new(*traceql.RequestError)) { // a search has other limits
+	if errors.Is(err, errFolded) || errors.As(err, new(*traceql.RequestError)) { // a search has other limits
 		return nil, nil
 	}
 	return hours, err
