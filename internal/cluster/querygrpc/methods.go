@@ -42,6 +42,9 @@ func hasTraceScope(c call.Call) bool {
 	} else if f.Filter != nil {
 		fields = traceql.Fields(*f.Filter)
 	}
+	if r, ok := c.Request.(*traceql.TagValuesRequest); ok {
+		fields = append(fields, traceql.Fields(r.Field)...)
+	}
 	return slices.ContainsFunc(fields, func(f *traceql.Field) bool { return f.Scope == traceql.ScopeTrace })
 }
 

@@ -20,7 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// countsNothing is a querier that answers every metrics query, and every request for rollups.
+// countsNothing is a querier that answers every metrics query, and every request for rollups or values.
 type countsNothing struct{ querygrpc.Querier }
 
 func (countsNothing) CountMetrics(context.Context, tenant.ID, *traceql.MetricsRequest, func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
@@ -33,6 +33,10 @@ func (countsNothing) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request)
 		a.Rules = "only " + *r.Environment
 	}
 	return a, nil
+}
+
+func (countsNothing) TagValues(context.Context, tenant.ID, *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error) {
+	return &traceql.TagValuesAnswer{}, nil
 }
 
 // watched notes the method of the last call, and appends a suffix to its name.
@@ -60,6 +64,9 @@ func TestMethodsOfRelease(t *testing.T) {
 		return call.Call{Kind: call.CountMetrics, Tenant: "t", Request: &call.Count{Query: q}}
 	}
 	rollUp := func(r rollups.Request) call.Call { return call.Call{Kind: call.Rollups, Tenant: "t", Request: &r} }
+	valuesOf := func(scope traceql.Scope) call.Call {
+		return call.Call{Kind: call.TagValues, Tenant: "t", Request: &traceql.TagValuesRequest{Field: &traceql.Field{Scope: scope, Name: "user"}}}
+	}
 	half := storage.Shard{N: 1, Of: 2}
 	for _, c := range []struct {
 		call call.Call
@@ -72,6 +79,8 @@ func TestMethodsOfRelease(t *testing.T) {
 		{count("{ } | count_distinct_over_time(.trace.user)"), "CountDistinctMetrics"},
 		{count("{ } | count_distinct_over_time(trace.user)"), "CountMetricsWithTraceScope"},
 		{count("{ } | rate() by (trace.user) with (extrapolate=true)"), "CountMetricsWithTraceScope"},
+		{valuesOf(traceql.ScopeSpan), "TagValues"},
+		{valuesOf(traceql.ScopeTrace), "TagValuesWithTraceScope"},
 		{rollUp(rollups.Request{By: rollups.ByAll | rollups.ByOperation}), "Rollups"},
 		{rollUp(rollups.Request{Environment: new("")}), "RollupsWithEnvironments"},
 		{rollUp(rollups.Request{By: rollups.ByEnvironment}), "RollupsWithEnvironments"},
