@@ -80,7 +80,7 @@ func TestOnlyTheNumberOfCustomersIsStoredAndSent(t *testing.T) {
 		if err != nil || bytes.Contains(written, []byte("firm-")) {
 			t.Fatalf("%v: %s", err, written)
 		}
-		if !strings.Contains(fmt.Sprint(alert.Annotations), "requests failed for 13 customers, mostly on route {id}.") {
+		if !strings.Contains(fmt.Sprint(alert.Annotations), "requests failed for 13 customers, all or nearly all on route {id}.") {
 			t.Errorf("the alert says %v", alert.Annotations)
 		}
 

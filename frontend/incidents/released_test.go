@@ -17,7 +17,7 @@ func TestIncidentOfRelease(t *testing.T) {
 		impact string
 	}{
 		"03fa2427": {100, "About 100 requests failed."},
-		"4d53d9ba": {96, "About 96 requests failed for 5 customers, mostly on POST /order. Affected callers: web."},
+		"4d53d9ba": {96, "About 96 requests failed for 5 customers, all or nearly all on POST /order. Affected callers: web."},
 	} {
 		r := storedByRelease(t, commit)
 		if !r.isOpen() || r.Finding.Service != "checkout" || int(r.Finding.Harm.Lost) != want.lost {

@@ -232,7 +232,7 @@ func (s *Summary) Who() string {
 }
 
 // Where returns words such as "all on POST /cart" or "mostly on GET /a, GET /b and GET /c". A sample cannot show that
-// there are no others. It returns "" if s is nil.
+// there are no others, so one that has none gives "all or nearly all on". It returns "" if s is nil.
 func (s *Summary) Where() string {
 	if s == nil || len(s.Endpoints) == 0 {
 		return ""
@@ -252,6 +252,8 @@ func (s *Summary) Where() string {
 	switch {
 	case s.AllEndpoints && len(s.Endpoints) <= namedEndpoints:
 		return "all on " + list
+	case len(s.Endpoints) <= namedEndpoints:
+		return "all or nearly all on " + list
 	case share > 0.5:
 		return "mostly on " + list
 	}

@@ -55,7 +55,7 @@ func TestCustomersOfFailedRequests(t *testing.T) {
 	})
 	f := w.find(true)[0]
 	s := f.Affected
-	if s.Who() != fmt.Sprint(len(lost), " customers") || s.Where() != "mostly on POST /cart" {
+	if s.Who() != fmt.Sprint(len(lost), " customers") || s.Where() != "all or nearly all on POST /cart" {
 		t.Fatalf("%q, %q, but %d customers have lost a request: %s", s.Who(), s.Where(), len(lost), asJSON(s))
 	}
 	if strings.Contains(asJSON(f)+asJSON(f.Facts), "firm-") {
@@ -238,7 +238,7 @@ func TestCalleeOfALateCallerIsNoEndpoint(t *testing.T) {
 			balancer.unsent = true
 			return pick(hasSilentBalancer, balancer, entry)
 		})
-		if s := w.find(true)[0].Affected; s.Where() != "mostly on GET /basket" || s.Who() != "at least 30 users" {
+		if s := w.find(true)[0].Affected; s.Where() != "all or nearly all on GET /basket" || s.Who() != "at least 30 users" {
 			t.Errorf("with a balancer %v: %s", hasSilentBalancer, asJSON(s))
 		}
 	}
@@ -265,7 +265,7 @@ func TestSharesOfEndpointsSayIfTheyAreExact(t *testing.T) {
 			return routed(pick(i%3 == 0, "/a", "/b"), server("web", 5, query(3).failing(m >= -4 && i < failures, "read only")).passing())
 		})
 		s := w.find(true)[0].Affected
-		if s.ExactShares != isExact || isExact && s.Endpoints[0].Share != 0.667 || strings.HasPrefix(s.Where(), "mostly ") == isExact {
+		if s.ExactShares != isExact || isExact && s.Endpoints[0].Share != 0.667 || strings.HasPrefix(s.Where(), "all or nearly ") == isExact {
 			t.Errorf("%d failures a minute: %s", failures, asJSON(s))
 		}
 	}
@@ -275,7 +275,7 @@ func TestReturnKeepsTheEndpointsOfTheEarlierSpell(t *testing.T) {
 	of := func(operation string) *affected.Summary {
 		return affected.Of([]affected.Request{{Service: "web", Operation: operation, Weight: 1}}, true, nil)
 	}
-	if both := of("GET /a").Including(of("GET /b")); both.Where() != "mostly on GET /a and GET /b" || both.ExactShares {
+	if both := of("GET /a").Including(of("GET /b")); both.Where() != "all or nearly all on GET /a and GET /b" || both.ExactShares {
 		t.Error(asJSON(both))
 	}
 }

@@ -136,7 +136,7 @@ func TestLines(t *testing.T) {
 				f.Facts.Cause = []findings.Fact{fact("jobAbsent")}
 				f.Affected = &affected.Summary{Harm: "queued", Customers: 7, Endpoints: []affected.Endpoint{{Operation: "POST /a", Share: 1}}}
 			},
-			"About 120 expected calls were missing. The waiting messages came from requests of 7 customers, mostly on POST /a.",
+			"About 120 expected calls were missing. The waiting messages came from requests of 7 customers, all or nearly all on POST /a.",
 			"Either the job does not run, or its spans are lost.",
 			"Traffic of mail: 30 calls a minute → none.",
 		},
