@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { codeBlock, inlineCode, prose } from './markdown';
+import { codeBlock, inlineCode, notSaidIn, prose } from './markdown';
 
 test('text cannot end its code', () => {
   assert.equal(inlineCode('@team [a](b)\n\n# c'), '`@team [a](b) # c`');
@@ -28,4 +28,16 @@ test('no text in a sentence becomes a link, a mention or markup', () => {
     '<img', '<!--', '<@U1>', '&lt', '[a]', '![a](b)', '[^1]', '*a*', '_a_', '~~a~~', '$a$', '|', '\\', '`', '``a', ':smile', '-', '+', '>', '#', '---', '===', '{{a}}', 'a\u200bb',
   ]) assert.equal(prose(`(${word}), a\n\n${word}`), `(${word.includes('(') ? inlineCode(`${word})`) : `${inlineCode(word)})`}, a ${inlineCode(word)}`);
   assert.equal(prose('1. a\u202e\r\n2. b'), '`1`. a 2. b');
+});
+
+test('a quotation is code as a whole', () => {
+  assert.equal(prose('They run “SELECT * FROM orders WHERE id=?”. So “it is”.'), 'They run “`SELECT * FROM orders WHERE id=?`”. So “it is”.');
+  assert.equal(prose('They run "SELECT \\"a\\" FROM b".'), 'They run "`SELECT \\"a\\" FROM b`".');
+  assert.equal(prose('It is “a” @team “b`”.'), 'It is “a” `@team` “`` b` ``”.');
+  assert.equal(prose('It is “open @team'), 'It is “open `@team`');
+});
+
+test('a sentence is not repeated with other quotes', () => {
+  const details = ['They run "SELECT \\"a\\" FROM b".', 'About 640 requests failed.', 'It stalls.'];
+  assert.deepEqual(notSaidIn('About 640 requests failed for 9 users. They run “SELECT "a" F…”.', details), ['It stalls.']);
 });

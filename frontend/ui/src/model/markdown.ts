@@ -31,8 +31,16 @@ const plainWord = /^(?:[\p{L}\p{N}][\p{L}\p{M}\p{N}]*(?:[-'’][\p{L}\p{M}\p{N}]
 /** Trackers link these to a commit or a ticket. */
 const reference = /^[\da-f]{7,}$|\b[A-Z][A-Z\d]+-\d|\b[Gg][Hh]-\d/;
 
-/** Splits the punctuation of a sentence from a word. A bracket that the word opens is its own. */
+/** A statement or a message in a sentence. The lines of an incident have curly quotes, and its details straight ones. */
+const quotation = /“[^“”]+”|"(?:\\.|[^"\\])+"/g;
+
+/** A quotation counts as one word, so that it is code as a whole or not at all. */
+const wordPattern = new RegExp(`(?:${quotation.source}|[^ ])+`, 'g');
+
+/** Splits the punctuation of a sentence from a word. A bracket that the word opens is its own, and so is all in quotes. */
 function partsOf(word: string): [before: string, core: string, after: string] {
+  const quoted = /^([“"])(.+)([”"][.,]?)$/.exec(word);
+  if (quoted) return [quoted[1], quoted[2], quoted[3]];
   const start = word.search(/[^(“"]/);
   if (start < 0) return ['', word, ''];
   const closing = word.includes('(', start) ? '.,;:!?”"' : '.,;:!?”")';
@@ -41,19 +49,31 @@ function partsOf(word: string): [before: string, core: string, after: string] {
   return [word.slice(0, start), word.slice(start, end), word.slice(end)];
 }
 
+function isPlain(word: string): boolean {
+  const [, core] = partsOf(word);
+  return core.split(/[\u00a0\u2009]/).every((piece) => plainWord.test(piece) && !reference.test(piece));
+}
+
 /** Returns a sentence that may have text from spans, within one line. Only the words that could be more than text
  * become code, such as paths, hosts and whatever has markup. */
 export function prose(text: string): string {
   // The narrow spaces within numbers stay.
-  const words = text.replace(/[^\S\u00a0\u2009]/g, ' ').replace(invisible, '').split(' ').filter((word) => word.trim());
+  const line = text.replace(/[^\S\u00a0\u2009]+/g, ' ').replace(invisible, '');
+  const words = (line.match(wordPattern) ?? []).filter((word) => word.trim());
   const parts: { before: string; core: string; after: string; isCode: boolean }[] = [];
   for (const word of words) {
     const [before, core, after] = partsOf(word);
     const beginsList = parts.length === 0 && /^\d+[.)]$/.test(word);
-    const isCode = beginsList || core.split(/[\u00a0\u2009]/).some((piece) => !plainWord.test(piece) || reference.test(piece));
+    const isCode = beginsList || !core.split(' ').every(isPlain);
     const last = parts.at(-1);
     if (isCode && last?.isCode && !last.after && !before) Object.assign(last, { core: `${last.core} ${core}`, after });
     else parts.push({ before, core, after, isCode });
   }
   return parts.map(({ before, core, after, isCode }) => before + (isCode ? inlineCode(core) : core) + after).join(' ');
+}
+
+/** Returns the sentences that a text does not have. Quotations are not compared, because the text may shorten them. */
+export function notSaidIn(text: string, sentences: string[]): string[] {
+  const unquoted = (s: string): string => s.replace(quotation, '""');
+  return sentences.filter((s) => !unquoted(text).includes(unquoted(s).replace(/\.$/, '')));
 }

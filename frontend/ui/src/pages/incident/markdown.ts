@@ -4,7 +4,7 @@ import { lengthWords } from '../../model/alerts';
 import type { Incident } from '../../model/answers';
 import { formatSeconds } from '../../model/figures';
 import { endOf } from '../../model/incidents';
-import { codeBlock, prose } from '../../model/markdown';
+import { codeBlock, notSaidIn, prose } from '../../model/markdown';
 import { formatChange, operationName } from '../breakdown/parts';
 import type { Path } from '../breakdown/tree';
 import { caveatsOf, quotesOf, type Fact } from './facts';
@@ -40,7 +40,7 @@ export function markdownOf(i: Incident, facts: Fact[], moments: Moment[], change
     sentence(`${utc(m.at, moments[k - 1]?.at)}: ${m.what}`, m.link && `[${m.link.text}](${address(m.link.id)})`, prose(m.subject ?? ''));
   const time = end ? `lasted ${lengthWords(end - i.since)}, from ${utc(i.since)} to ${utc(end, i.since)}` : `has been going on since ${utc(i.since)}`;
   const { impact = '', cause = '', evidence = '' } = f.lines ?? {};
-  const details = f.lines ? f.details?.filter((d) => !`${impact} ${cause} ${evidence}`.includes(d.replace(/\.$/, ''))).join(' ') : f.summary;
+  const details = f.lines ? notSaidIn(`${impact} ${cause} ${evidence}`, f.details ?? []).join(' ') : f.summary;
   return `${[
     `## ${prose(f.title)}`,
     `This [${f.severity} incident](${address(i.id)}) ${time}.`,
