@@ -48,6 +48,23 @@ func repeated(n int, entry string) string {
 	return strings.Join(entries, ",")
 }
 
+func TestEveryArgumentAcceptsNumbers(t *testing.T) {
+	for _, tool := range tools {
+		for sent, want := range map[string]string{"2": "2", "2.0": "2", "5e3": "5000", "0.25": "0.25", "9007199254740993": "9007199254740993", "[2]": ""} {
+			arguments := map[string]any{}
+			for _, a := range tool.allArguments() {
+				arguments[a.name] = json.RawMessage(sent)
+			}
+			got, err := tool.parseArguments(json.RawMessage(encode(arguments)))
+			for name := range arguments {
+				if got[name] != want || (err != nil) != (want == "") {
+					t.Errorf("%s with %s=%s: %q, %v", tool.name, name, sent, got[name], err)
+				}
+			}
+		}
+	}
+}
+
 func TestEveryToolFits(t *testing.T) {
 	text := `"` + strings.Repeat(`é\"abcdefg`, 15) + `"`
 	for loss, body := range map[string]string{

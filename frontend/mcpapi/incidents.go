@@ -22,6 +22,9 @@ func queriesOf(finding *value) map[string]*value {
 // queryName matches what stands for one of them. No TraceQL begins like it.
 var queryName = regexp.MustCompile(`^\s*@incident/([0-9a-f]+)/(query|selection|affected)\b`)
 
+// incidentID describes an argument that names an incident.
+const incidentID = "The incidentId from get-findings (not its id or incident), the id from get-past-findings, or the incident label of an alert."
+
 var fullArgument = argument{name: "full", description: "true adds the points of the charts, and writes out all TraceQL."}
 
 // leanIncidents returns an answer with incidents without their long TraceQL, the points of their charts, and the

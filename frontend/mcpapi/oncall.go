@@ -25,7 +25,7 @@ var onCall = []tool{{
 	name:        "get-past-findings",
 	description: "Lists the incidents that Clew has kept, the latest first: what users lost (title), what was to blame (lines.cause), from when until when, and whether an alert was sent; whyMinor says why a minor one did not page. Use it for earlier days, or with the incident label of an alert. They cover all environments. Times are Unix milliseconds.",
 	arguments: []argument{
-		{name: "id", description: "Only this incident."}, {name: "service", description: "Only those of this service."},
+		{name: "id", description: "Only this incident. " + incidentID}, {name: "service", description: "Only those of this service."},
 		{name: "start", description: "The start of the time range, in RFC 3339; all that are kept without it."}, endArgument,
 		{name: "examine", description: "true also detects incidents in the time from start on that Clew has not recorded. It takes seconds."},
 		fullArgument,

@@ -1,6 +1,7 @@
 package mcpapi
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -30,7 +31,7 @@ type tool struct {
 	shorten shortening
 }
 
-// argument describes an argument of a tool. All arguments are strings.
+// argument describes an argument of a tool. All are declared as strings, and read by argumentText.
 type argument struct {
 	name, description string
 	required          bool
@@ -148,7 +149,7 @@ func (t *tool) definition() *mcp.Tool {
 
 // parseArguments returns the arguments of a call.
 func (t *tool) parseArguments(raw json.RawMessage) (map[string]string, error) {
-	given := map[string]any{}
+	given := map[string]json.RawMessage{}
 	if len(raw) > 0 {
 		if err := json.Unmarshal(raw, &given); err != nil {
 			return nil, fmt.Errorf("arguments: %w", err)
@@ -156,16 +157,9 @@ func (t *tool) parseArguments(raw json.RawMessage) (map[string]string, error) {
 	}
 	out := map[string]string{}
 	for _, a := range t.allArguments() {
-		v, there := given[a.name]
-		if flag, isFlag := v.(bool); isFlag { // a model may send examine=true that way
-			v = strconv.FormatBool(flag)
-		}
-		if number, ok := v.(float64); ok && a == charsArgument {
-			v = strconv.FormatFloat(number, 'f', -1, 64)
-		}
-		s, ok := v.(string)
-		if there && v != nil && !ok {
-			return nil, fmt.Errorf("argument %s: want a string", a.name)
+		s, ok := argumentText(given[a.name])
+		if !ok {
+			return nil, fmt.Errorf("argument %s: want a string, a number or a boolean", a.name)
 		}
 		if a.required && s == "" {
 			return nil, fmt.Errorf("argument %s is missing: %s", a.name, a.description)
@@ -177,4 +171,25 @@ func (t *tool) parseArguments(raw json.RawMessage) (map[string]string, error) {
 		return nil, fmt.Errorf("argument %.40q is not known to %s", name, t.name)
 	}
 	return out, nil
+}
+
+// argumentText returns the text of an argument, which is empty if it is absent or null. It also accepts numbers and
+// booleans, because models send those whatever the schema says.
+func argumentText(raw json.RawMessage) (text string, ok bool) {
+	var value any
+	if len(raw) > 0 && json.Unmarshal(raw, &value) != nil {
+		return "", false
+	}
+	switch v := value.(type) {
+	case string:
+		return v, true
+	case bool:
+		return strconv.FormatBool(v), true
+	case float64:
+		if bytes.ContainsAny(raw, ".eE") {
+			return strconv.FormatFloat(v, 'f', -1, 64), true
+		}
+		return string(raw), true // a long ID has more digits than a float
+	}
+	return "", value == nil
 }
