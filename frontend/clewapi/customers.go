@@ -57,7 +57,7 @@ type customerList struct {
 type Objectives func(ctx context.Context, t tenant.ID, name string) (*affected.Objective, error)
 
 var (
-	errNoIncident  = &frontend.Error{Code: http.StatusNotFound, Msg: "no such incident: it has expired, was deleted, or is in a namespace that you may not see"}
+	errNoIncident  = &frontend.Error{Code: http.StatusNotFound, Msg: "no such incident: the ID is not the incidentId of a finding, or the incident has expired, was deleted, or is in a namespace that you may not see"}
 	errNoObjective = &frontend.Error{Code: http.StatusNotFound, Msg: "no such SLO: it was renamed or deleted, or you may not see it"}
 )
 
@@ -73,7 +73,7 @@ func (a *api) customers(r *http.Request, t tenant.ID) (_ answerer, err error) {
 	incident, slo := wordParam(v, "incident"), v.Get("slo")
 	switch named := slices.DeleteFunc([]string{v.Get("service"), slo, incident}, isEmpty); {
 	case len(named) != 1:
-		return nil, frontend.BadParam("service", "give either a service, the name of an SLO as slo, or the id of an incident as incident")
+		return nil, frontend.BadParam("service", "give either a service, the name of an SLO as slo, or the incidentId of a finding as incident")
 	case incident != "":
 		return c.ofIncident(ctx, incident)
 	case slo != "":
@@ -186,7 +186,7 @@ func (c *customerList) subjectIn(ctx context.Context, v url.Values, out *custome
 	return c.subjectOf(ctx, c.tenant, v, true, &out.answer)
 }
 
-// ofObjective counts the calls and failures that an SLO counts, by default in its window.
+// ofObjective counts the calls that an SLO counts, by default in its window. Its bad calls are the failures.
 func (c *customerList) ofObjective(ctx context.Context, name string) (answerer, error) {
 	if c.objectives == nil {
 		return nil, errNoObjective
@@ -210,7 +210,7 @@ func (c *customerList) ofObjective(ctx context.Context, name string) (answerer, 
 	}
 	if !o.Requests {
 		return c.farthest(ctx, func(ctx context.Context, out *customersAnswer) error {
-			return c.list(ctx, filterOf(traffic.And(traffic.OfService(o.Service), o.Condition)), "status = error", out)
+			return c.list(ctx, filterOf(traffic.And(traffic.OfService(o.Service), o.Condition)), o.Bad("status = error"), out)
 		})
 	}
 	v := url.Values{"service": {o.Service}, "role": {string(derived.RoleRequest)}}
@@ -219,7 +219,7 @@ func (c *customerList) ofObjective(ctx context.Context, name string) (answerer, 
 		if err != nil {
 			return err
 		}
-		return c.list(c.fe.WithSidecars(ctx, c.q, c.tenant, v, c.now()), s.query(o.Condition), s.service.Failed(), out)
+		return c.list(c.fe.WithSidecars(ctx, c.q, c.tenant, v, c.now()), s.query(o.Condition), o.Bad(s.service.Failed()), out)
 	})
 }
 

@@ -241,7 +241,7 @@ func TestAttributeThatNamesCustomers(t *testing.T) {
 	}
 	for query, want := range map[string]string{
 		"": "give either a service", "service=cart&slo=x": "give either a service", "service=cart&sort=name": "want requests, failures or p95",
-		"service=cart&limit=100001": "from 1 to 100000", "slo=x": "no such SLO", "incident=x": "no such incident",
+		"service=cart&limit=100001": "from 1 to 100000", "slo=x": "no such SLO", "incident=x": "not the incidentId of a finding",
 	} {
 		if w := ft.Get(l.api, "/api/clew/customers?"+query, l.headers...); w.Code/100 != 4 || !strings.Contains(w.Body.String(), want) {
 			t.Errorf("%s: %d %s", query, w.Code, w.Body)
@@ -292,12 +292,13 @@ func TestCustomersFollowRestrictionsAndDeletions(t *testing.T) {
 	}
 }
 
-// An SLO counts spans by their status unless it counts requests, and has its own environment and time.
+// An SLO counts spans by their status unless it counts requests, and has its own threshold, environment and time.
 func TestCustomersOfAnObjective(t *testing.T) {
 	l := newRolesLab(t)
 	for i, code := range []int{200, 404, 404, 500, 500, 500} {
 		request := answering(served("cart", []string{"/list", "/healthz"}[i/5]), code)
 		request.Status = spans.ErrorIf(code == 404)
+		request.Duration = time.Duration(6-i) * time.Second
 		request.Resource = spans.Attributes{"deployment.environment.name": map[bool]string{false: "production", true: "staging"}[i == 4]}
 		l.chain(i, false, naming(served("web", "/"), "customer.id", "ann"), request)
 	}
@@ -307,6 +308,10 @@ func TestCustomersOfAnObjective(t *testing.T) {
 		"[ann 1/0]": {Condition: `name = "GET /healthz"`},
 		"[ann 5/2]": {Requests: true},
 		"[ann 4/1]": {Requests: true, Environment: "production"},
+		"[ann 6/3]": {FasterThan: 5 * time.Second},
+		"[ann 6/1]": {FasterThan: 6 * time.Second, IgnoreErrors: true},
+		"[ann 5/4]": {FasterThan: 5 * time.Second, Requests: true},
+		"[ann 5/0]": {FasterThan: 6*time.Second + 1, Requests: true, IgnoreErrors: true},
 	} {
 		o.Service, o.Start, o.End = "cart", comparedStart, comparedStart.Add(time.Hour)
 		find := func(context.Context, tenant.ID, string) (*affected.Objective, error) { return &o, nil }
@@ -314,6 +319,7 @@ func TestCustomersOfAnObjective(t *testing.T) {
 		got := askRoles[customersAnswer](l, "customers", "slo", "Cart", "start", "", "end", "", "environment", "staging")
 		l.want(fmt.Sprint(o), countsOf(got), want)
 		l.want("its link", askRoles[spansAnswer](l, "spans", "q", got.Query+" | "+got.Customers[0].Filter).Spans, fmt.Sprint(got.Total.Requests))
+		l.want("that of its bad calls", askRoles[spansAnswer](l, "spans", "q", got.FailedQuery+" | "+got.Customers[0].Filter).Spans, fmt.Sprint(*got.Total.Failures))
 	}
 }
 

@@ -16,8 +16,11 @@ type reviewRequest struct {
 	Status incidents.Status `json:"status"`
 }
 
+// docIncidentID describes a parameter that names an incident. The id and incident of a finding look alike, but name none.
+const docIncidentID = "The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert."
+
 func (a *api) incidentRoutes() []Route {
-	id := []apispec.Param{apispec.Text("id", "The ID of the incident.")}
+	id := []apispec.Param{apispec.Text("id", docIncidentID)}
 	return []Route{
 		{"GET /api/clew/incidents", a.incidents, apispec.Operation{
 			ID: "listIncidents", Summary: "Past incidents", Manual: "docs/incidents.md", Returns: "frontend/incidents.History",
@@ -26,7 +29,7 @@ func (a *api) incidentRoutes() []Route {
 				docEnd, docService, docEnvironment, docTeam,
 				apispec.Flag("examine", "With `start`, also detects the incidents in the gaps of the incident history, such as imported or late spans. That can take seconds."),
 				apispec.Flag("firing", "Selects the incidents whose alert fires, whatever their time."),
-				apispec.Text("id", "Selects one incident, whatever its time, and also one that is not stored. It is the `incidentId` in `findings`, and the `incident` label of the alert."),
+				apispec.Text("id", docIncidentID+" Selects that incident, whatever its time, and also if it is not stored."),
 				apispec.Flag("count", "With `id`, adds `counted` to `finding`, where its traces allow exact counts of requests."),
 				apispec.Limit("limit", "The number of incidents.", defaultIncidents, mostIncidents),
 			},

@@ -28,7 +28,7 @@ func (a *WebAPI) Calls(ctx context.Context, id tenant.ID, name string) (*affecte
 	o := all[at]
 	end := time.Now().Truncate(time.Minute)
 	out := &affected.Objective{Service: o.Service, Condition: strings.Join(o.Conditions(), " && "), Requests: o.Requests, Environment: o.Environment,
-		Start: end.Add(-o.Window), End: end}
+		FasterThan: o.FasterThan, IgnoreErrors: o.IgnoreErrors, Start: end.Add(-o.Window), End: end}
 	if l := v.state.Ledgers[o.Key()]; l != nil {
 		out.Start, out.End = l.Count(l.To, o.Window).From, l.To.Time()
 	}

@@ -187,6 +187,19 @@ func TestLatencyObjective(t *testing.T) {
 	})
 }
 
+func TestCallsOfAnObjectiveSayWhichAreBad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", "objectives:\n- {name: fast, service: shop, target: 99%, faster_than: 150ms, ignore_errors: true}\n")
+		r, _ := l.start(nil)
+		l.until(1)
+		o, err := r.WebAPI(l.spans).Calls(l.Context(), tenant.Single, "fast")
+		if err != nil || o == nil || o.Bad("status = error") != "duration >= 150000000ns" {
+			t.Errorf("got %+v, %v", o, err)
+		}
+	})
+}
+
 // TestObjectiveOfAnOperation: the key operation is the exact span name, as it has always been.
 func TestObjectiveOfAnOperation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -228,7 +228,7 @@ async function breakdown(range) {
 }
 
 /** Holds the list of customers against some requests. */
-async function assertCustomers(requests) {
+async function assertCustomers(requests, heading = 'Errors', failures = (spans) => having('failed', spans)) {
   const named = Object.fromEntries([...sent.values()].filter((s) => s.tags['customer.id']).map((s) => [s.trace, s.tags['customer.id']]));
   const truth = groups(requests, (s) => named[s.trace] ?? 'Without a customer');
   if (!requests.some((s) => named[s.trace])) return assert.equal(await page.locator('.customers table').count(), 0);
@@ -236,7 +236,7 @@ async function assertCustomers(requests) {
   assertSameKeys(rows, { ...truth, 'All requests': requests });
   for (const [name, row] of Object.entries(rows)) {
     const spans = truth[name] ?? requests;
-    assert.deepEqual([row.Requests, row.Errors].map((cell) => parseInt(cell, 10)), [count(spans), count(having('failed', spans))], name);
+    assert.deepEqual([row.Requests, row[heading]].map((cell) => parseInt(cell, 10)), [count(spans), count(failures(spans))], name);
     if (truth[name]) assertDuration(row.p95, percentile(spans, 95), `p95 of ${name}`, 0.011);
   }
   assertMarked(await textOf(page.locator('.customers .panel-head')), requests);
@@ -319,5 +319,5 @@ test('an SLO: each of its windows, its error budget and its customers', async ()
 
   await page.getByRole('button', { name: 'Show customers' }).click();
   await settled(page, '.customers table');
-  await assertCustomers(requestsOf(7 * day));
+  await assertCustomers(requestsOf(7 * day), 'Bad calls', (spans) => spans.filter((s) => s.outcome === 'failed' || s.took >= fasterThan));
 });

@@ -45,7 +45,7 @@ type List struct {
 	Total Figures `json:"total"`
 	// Unnamed has the requests without a customer, if there are any.
 	Unnamed *Customer `json:"unnamed,omitempty"`
-	// Query is the TraceQL for the spans that were counted, and FailedQuery for those that have failed.
+	// Query is the TraceQL for the spans that were counted, and FailedQuery for those that count as failures.
 	Query       string `json:"query,omitempty"`
 	FailedQuery string `json:"failedQuery,omitempty"`
 	// EstimatedFrom is the number of stored requests behind the numbers. It is set only if some were sampled.
@@ -72,7 +72,8 @@ type Customer struct {
 type Figures struct {
 	// Requests of an incident are those that it has harmed.
 	Requests uint64 `json:"requests"`
-	// Failures counts the requests that have failed. An incident does not have it.
+	// Failures counts the requests that have failed, or the bad calls of an SLO, which may be slow ones. An incident
+	// does not have it.
 	Failures *uint64 `json:"failures,omitempty"`
 	// P95 is the 95th percentile of their durations in seconds, within 1.1 %. Incidents and totals do not have it.
 	P95 *float64 `json:"p95,omitempty"`

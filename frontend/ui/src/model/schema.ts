@@ -943,7 +943,7 @@ export interface components {
         AffectedCustomer: {
             /**
              * Format: int64
-             * @description `failures` counts the requests that have failed. An incident does not have it.
+             * @description `failures` counts the requests that have failed, or the bad calls of an SLO, which may be slow ones. An incident does not have it.
              */
             failures?: number;
             /** @description `filter` is the TraceQL that selects its spans. Join it to the list's query or failedQuery with `|`. */
@@ -981,7 +981,7 @@ export interface components {
         AffectedFigures: {
             /**
              * Format: int64
-             * @description `failures` counts the requests that have failed. An incident does not have it.
+             * @description `failures` counts the requests that have failed, or the bad calls of an SLO, which may be slow ones. An incident does not have it.
              */
             failures?: number;
             /**
@@ -1462,7 +1462,7 @@ export interface components {
              * @description `estimatedFrom` is the number of stored requests behind the numbers. It is set only if some were sampled.
              */
             estimatedFrom?: number;
-            /** @description `query` is the TraceQL for the spans that were counted, and `failedQuery` for those that have failed. */
+            /** @description `query` is the TraceQL for the spans that were counted, and `failedQuery` for those that count as failures. */
             failedQuery?: string;
             /** @description `incomplete` says what is missing from the response, or that it is an estimate, in clauses that are separated by semicolons. */
             incomplete?: string;
@@ -1473,7 +1473,7 @@ export interface components {
              * @description `customers` has the highest ranked first. `omitted` counts those that a limit has left out.
              */
             omitted?: number;
-            /** @description `query` is the TraceQL for the spans that were counted, and `failedQuery` for those that have failed. */
+            /** @description `query` is the TraceQL for the spans that were counted, and `failedQuery` for those that count as failures. */
             query?: string;
             /** @description `shortened` is set if the time exceeds a limit or costs too much, so only its most recent part is covered. */
             shortened?: boolean;
@@ -5596,7 +5596,7 @@ export interface operations {
                 failed?: boolean;
                 /** @description The name of an SLO. */
                 slo?: string;
-                /** @description The `id` of an incident. */
+                /** @description The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert. */
                 incident?: string;
                 /** @description With a queue as `dependency`, selects the spans that consume its messages, or also those that send them. */
                 side?: "consumers" | "both";
@@ -6324,7 +6324,7 @@ export interface operations {
                 examine?: boolean;
                 /** @description Selects the incidents whose alert fires, whatever their time. */
                 firing?: boolean;
-                /** @description Selects one incident, whatever its time, and also one that is not stored. It is the `incidentId` in `findings`, and the `incident` label of the alert. */
+                /** @description The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert. Selects that incident, whatever its time, and also if it is not stored. */
                 id?: string;
                 /** @description With `id`, adds `counted` to `finding`, where its traces allow exact counts of requests. */
                 count?: boolean;
@@ -6360,7 +6360,7 @@ export interface operations {
                 "X-Scope-OrgID"?: components["parameters"]["Tenant"];
             };
             path: {
-                /** @description The ID of the incident. */
+                /** @description The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert. */
                 id: string;
             };
             cookie?: never;
@@ -6391,7 +6391,7 @@ export interface operations {
                 "X-Scope-OrgID"?: components["parameters"]["Tenant"];
             };
             path: {
-                /** @description The ID of the incident. */
+                /** @description The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert. */
                 id: string;
             };
             cookie?: never;
@@ -7535,7 +7535,7 @@ export interface operations {
                 namespaces?: string;
                 /** @description Says that `group` is among those that were logged in successful requests. */
                 handled?: boolean;
-                /** @description The `id` of an incident. Selects the first spans of the requests in its `counted`, whatever the time range. */
+                /** @description The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert. Selects the first spans of the requests in its `counted`, whatever the time range. */
                 incident?: string;
                 /** @description With `incident`, the figure of `counted`. The default is `lost`. */
                 harm?: "lost" | "delayed";

@@ -19,8 +19,6 @@ export const rowsParam = 'customers';
 export const usualRows = 1000;
 const mostRows = 10_000;
 
-const orders = [{ value: 'requests', label: 'Requests' }, { value: 'failures', label: 'Errors' }, { value: 'p95', label: 'p95' }];
-
 interface Props {
   /** The parameters that select the requests. */
   of: Record<string, string>;
@@ -32,11 +30,15 @@ interface Props {
   door: Door;
   /** For an incident, the heading of the column of its requests. It has no other figures, and no choices. */
   harmed?: string;
+  /** The heading of the failures, if they are more than errors. */
+  failures?: string;
 }
 
 /** Lists the customers of some requests. Their names are read from the spans, and stored nowhere. */
-export function Customers({ of, request, version, name, door, harmed }: Props) {
+export function Customers({ of, request, version, name, door, harmed, failures = 'Errors' }: Props) {
   const { query } = useLocation();
+  const orders = [{ value: 'requests', label: 'Requests' }, { value: 'failures', label: failures }, { value: 'p95', label: 'p95' }];
+  const headings = harmed ? [harmed] : orders.map((o) => o.label);
   const rows = Number(query.get(rowsParam)) > usualRows ? mostRows : usualRows;
   const sort = orders.find((o) => o.value === query.get('sort'))?.value ?? 'requests';
   const attribute = query.get('attribute') ?? '';
@@ -61,7 +63,7 @@ export function Customers({ of, request, version, name, door, harmed }: Props) {
           <>
             {all.shortened && <Banner>Only the requests from {clockRange(all.start, all.end)} are counted. More would exceed a limit or take too long.</Banner>}
             {all.truncated && <Banner>There are too many customers to count them all in time, so any may be missing.</Banner>}
-            {all.customers.length > 0 ? <Table of={all} door={door} harmed={harmed} /> : <p class="nothing">{whyNone(all, attribute, Boolean(harmed))}</p>}
+            {all.customers.length > 0 ? <Table of={all} headings={headings} door={door} harmed={harmed} /> : <p class="nothing">{whyNone(all, attribute, Boolean(harmed))}</p>}
             {all.omitted && (
               <p class="nothing">
                 Only the first {groupDigits(all.customers.length)} are listed. The CSV file has more.{' '}
@@ -91,7 +93,7 @@ function Summary({ of: list, withTime }: { of: CustomerList; withTime: boolean }
   );
 }
 
-function Table({ of: list, door, harmed }: { of: CustomerList } & Pick<Props, 'door' | 'harmed'>) {
+function Table({ of: list, headings, door, harmed }: { of: CustomerList; headings: string[] } & Pick<Props, 'door' | 'harmed'>) {
   const row = (c: Customer, name: ComponentChildren) => (
     <tr key={c.filter}>
       <th scope="row">{door(list, c, false, name)}</th>
@@ -106,7 +108,7 @@ function Table({ of: list, door, harmed }: { of: CustomerList } & Pick<Props, 'd
     <div class="figures-frame">
       <table class="figures">
         <thead>
-          <tr><th scope="col">Customer</th>{(harmed ? [harmed] : orders.map((o) => o.label)).map((title) => <th key={title} scope="col" class="number">{title}</th>)}</tr>
+          <tr><th scope="col">Customer</th>{headings.map((title) => <th key={title} scope="col" class="number">{title}</th>)}</tr>
         </thead>
         <tbody>{rows}</tbody>
         <tfoot>

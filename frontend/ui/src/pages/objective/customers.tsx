@@ -9,6 +9,7 @@ import { subjectOf } from './windows';
 export function ObjectiveCustomers({ of: o }: { of: Objective }) {
   const { version } = useRange();
   const isOpen = useLocation().query.has(rowsParam);
+  const [failures, failing] = o.fasterThanSeconds ? ['Bad calls', 'bad'] : [];
   return (
     <>
       <p>
@@ -16,7 +17,7 @@ export function ObjectiveCustomers({ of: o }: { of: Objective }) {
           {isOpen ? 'Hide' : 'Show'} customers
         </button>
       </p>
-      {isOpen && <Customers of={{ slo: o.name }} request={`slo ${o.name}`} version={version} name={o.name} door={doorTo(subjectOf(o), o.environment ?? '')} />}
+      {isOpen && <Customers of={{ slo: o.name }} request={`slo ${o.name}`} version={version} name={o.name} failures={failures} door={doorTo(subjectOf(o), o.environment ?? '', failing)} />}
     </>
   );
 }
