@@ -57,7 +57,7 @@ type customerList struct {
 type Objectives func(ctx context.Context, t tenant.ID, name string) (*affected.Objective, error)
 
 var (
-	errNoIncident  = &frontend.Error{Code: http.StatusNotFound, Msg: "no such incident: the ID is not the incidentId of a finding, or the incident has expired, was deleted, or is in a namespace that you may not see"}
+	errNoIncident  = &frontend.Error{Code: http.StatusNotFound, Msg: "no such incident: the ID is not an incidentId, or the incident has expired, was deleted, or is in a namespace that you may not see"}
 	errNoObjective = &frontend.Error{Code: http.StatusNotFound, Msg: "no such SLO: it was renamed or deleted, or you may not see it"}
 )
 
@@ -73,7 +73,7 @@ func (a *api) customers(r *http.Request, t tenant.ID) (_ answerer, err error) {
 	incident, slo := wordParam(v, "incident"), v.Get("slo")
 	switch named := slices.DeleteFunc([]string{v.Get("service"), slo, incident}, isEmpty); {
 	case len(named) != 1:
-		return nil, frontend.BadParam("service", "give either a service, the name of an SLO as slo, or the incidentId of a finding as incident")
+		return nil, frontend.BadParam("service", "give either a service, the name of an SLO as slo, or the incidentId of an incident as incident")
 	case incident != "":
 		return c.ofIncident(ctx, incident)
 	case slo != "":

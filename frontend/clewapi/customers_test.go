@@ -241,7 +241,7 @@ func TestAttributeThatNamesCustomers(t *testing.T) {
 	}
 	for query, want := range map[string]string{
 		"": "give either a service", "service=cart&slo=x": "give either a service", "service=cart&sort=name": "want requests, failures or p95",
-		"service=cart&limit=100001": "from 1 to 100000", "slo=x": "no such SLO", "incident=x": "not the incidentId of a finding",
+		"service=cart&limit=100001": "from 1 to 100000", "slo=x": "no such SLO", "incident=x": "not an incidentId",
 	} {
 		if w := ft.Get(l.api, "/api/clew/customers?"+query, l.headers...); w.Code/100 != 4 || !strings.Contains(w.Body.String(), want) {
 			t.Errorf("%s: %d %s", query, w.Code, w.Body)

@@ -17,7 +17,7 @@ type reviewRequest struct {
 }
 
 // docIncidentID describes a parameter that names an incident. The id and incident of a finding look alike, but name none.
-const docIncidentID = "The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert."
+const docIncidentID = "The `incidentId` in `findings`, which is also the `id` in `incidents` and the `incident` label of the alert."
 
 func (a *api) incidentRoutes() []Route {
 	id := []apispec.Param{apispec.Text("id", docIncidentID)}

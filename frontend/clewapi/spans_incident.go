@@ -14,7 +14,7 @@ import (
 
 var errNotCounted = &frontend.Error{
 	Code: http.StatusNotFound,
-	Msg:  "the requests of this incident cannot be counted: the ID is not the incidentId of a finding, the incident has expired or is hidden, or its traces are sampled, too many or partly gone",
+	Msg:  "the requests of this incident cannot be counted: the ID is not an incidentId, the incident has expired or is hidden, or its traces are sampled, too many or partly gone",
 }
 
 // countHarmed takes the requests that an incident has harmed from the count that its page shows.
@@ -58,7 +58,7 @@ func (c *spanCount) countHarmed(ctx context.Context) error {
 func (c *spanCount) countedIncident(ctx context.Context) (*incidents.Incident, error) {
 	id := strings.ToLower(strings.TrimSpace(c.params.Get("incident")))
 	if id == "" {
-		return nil, frontend.BadParam("incident", "is empty: give the incidentId of a finding")
+		return nil, frontend.BadParam("incident", "is empty: give the incidentId of an incident")
 	}
 	keeper := c.record.keeper()
 	if keeper == nil {

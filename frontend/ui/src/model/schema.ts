@@ -5596,7 +5596,7 @@ export interface operations {
                 failed?: boolean;
                 /** @description The name of an SLO. */
                 slo?: string;
-                /** @description The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert. */
+                /** @description The `incidentId` in `findings`, which is also the `id` in `incidents` and the `incident` label of the alert. */
                 incident?: string;
                 /** @description With a queue as `dependency`, selects the spans that consume its messages, or also those that send them. */
                 side?: "consumers" | "both";
@@ -6324,7 +6324,7 @@ export interface operations {
                 examine?: boolean;
                 /** @description Selects the incidents whose alert fires, whatever their time. */
                 firing?: boolean;
-                /** @description The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert. Selects that incident, whatever its time, and also if it is not stored. */
+                /** @description The `incidentId` in `findings`, which is also the `id` in `incidents` and the `incident` label of the alert. Selects that incident, whatever its time, and also if it is not stored. */
                 id?: string;
                 /** @description With `id`, adds `counted` to `finding`, where its traces allow exact counts of requests. */
                 count?: boolean;
@@ -6360,7 +6360,7 @@ export interface operations {
                 "X-Scope-OrgID"?: components["parameters"]["Tenant"];
             };
             path: {
-                /** @description The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert. */
+                /** @description The `incidentId` in `findings`, which is also the `id` in `incidents` and the `incident` label of the alert. */
                 id: string;
             };
             cookie?: never;
@@ -6391,7 +6391,7 @@ export interface operations {
                 "X-Scope-OrgID"?: components["parameters"]["Tenant"];
             };
             path: {
-                /** @description The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert. */
+                /** @description The `incidentId` in `findings`, which is also the `id` in `incidents` and the `incident` label of the alert. */
                 id: string;
             };
             cookie?: never;
@@ -7535,7 +7535,7 @@ export interface operations {
                 namespaces?: string;
                 /** @description Says that `group` is among those that were logged in successful requests. */
                 handled?: boolean;
-                /** @description The `incidentId` of a finding, which is also the `id` in `incidents` and the `incident` label of the alert. Selects the first spans of the requests in its `counted`, whatever the time range. */
+                /** @description The `incidentId` in `findings`, which is also the `id` in `incidents` and the `incident` label of the alert. Selects the first spans of the requests in its `counted`, whatever the time range. */
                 incident?: string;
                 /** @description With `incident`, the figure of `counted`. The default is `lost`. */
                 harm?: "lost" | "delayed";
