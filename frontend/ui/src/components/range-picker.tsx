@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { refresh, setRange, useChosenRange, useRange } from '../state/range';
 import { present } from '../model/clock';
 import { lookbackWords, parseLookback } from '../model/durations';
+import { capitalized } from '../model/format';
 import { zoneName } from '../model/local-time';
 import { fixedRange, localTime, rangeWords, shifted, zoomedOut, type TimeRange } from '../model/time-range';
 import { parseTimestamp, rangeOfText } from '../model/timestamp';
@@ -12,8 +13,6 @@ import { IconButton } from './icon-button';
 import { Menu, MenuButton } from './menu';
 
 const lookbacks = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '14d'];
-
-const upper = (s: string): string => s[0].toUpperCase() + s.slice(1);
 
 /** The picker for the time range that all pages share. whole names all time, if the page can show that. */
 export function RangePicker({ whole }: { whole?: string }) {
@@ -29,9 +28,9 @@ export function RangePicker({ whole }: { whole?: string }) {
   return (
     <div class="range-picker">
       <select class="select" aria-label="Time range" value={value} onChange={(e) => choose(e.currentTarget)}>
-        {value === '' && <option value="">{upper(rangeWords(range))}</option>}
+        {value === '' && <option value="">{capitalized(rangeWords(range))}</option>}
         {whole && <option value="whole">{whole}</option>}
-        {lookbacks.map((l) => <option key={l} value={l}>{upper(lookbackWords(l))}</option>)}
+        {lookbacks.map((l) => <option key={l} value={l}>{capitalized(lookbackWords(l))}</option>)}
         <option value="custom">Timestamp or range…</option>
       </select>
       {!isWhole && <Menu label="Move or pin the time range" head={<Icon name="clock" />}><Steps range={range} /><Pin range={range} /></Menu>}

@@ -1,5 +1,5 @@
 // What a count stands for. Its link carries all of that, so that the Traces tab can show the same spans.
-import { groupDigits, plural } from './format';
+import { capitalized, groupDigits, plural } from './format';
 import { otherOutcome, type OtherOutcome } from './outcomes';
 import { serviceLabel, serviceParams } from './services';
 import { callsSelection, nodeSubject, selectionOf, type Subject, type TabProps } from './subject';
@@ -141,4 +141,4 @@ export function differenceWords(found: Found, claim: Claim | undefined, query: U
 const ownWords = /^(calls|spans|messages|requests|model calls|slow calls)(,|$| (of|from|in|that|with|without) )|^[a-z ]+ of the incident$/;
 
 /** Returns the description of a count as a heading. It may also be a name, an exception or a statement, which keep their case. */
-export const headingOfCount = (what: string): string => (ownWords.test(what) ? what[0].toUpperCase() + what.slice(1) : what);
+export const headingOfCount = (what: string): string => (ownWords.test(what) ? capitalized(what) : what);

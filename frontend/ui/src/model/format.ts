@@ -69,6 +69,8 @@ export const formatShare = (x: number): string => (x > 0 && x < 0.005 ? '<1 %' :
 /** "1 span", "2 spans". */
 export const plural = (n: number, one: string, many = one + 's'): string => `${groupDigits(n)} ${n === 1 ? one : many}`;
 
+export const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
 /** Makes a sentence of a message from the server. One that begins with a name, such as `ruler.stored.enabled` or
  * `groupBy`, keeps the case of that. */
-export const sentence = (text: string): string => text && `${text.replace(/^[a-z](?=[a-z'-]*[,:;]?(\s|$))/, (first) => first.toUpperCase())}.`;
+export const sentence = (text: string): string => text && `${text.replace(/^[a-z](?=[a-z'-]*[,:;]?(\s|$))/, capitalized)}.`;

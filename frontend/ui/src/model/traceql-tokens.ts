@@ -1,5 +1,6 @@
 // A TraceQL tokenizer that mirrors querier/traceql/lex.go. Unlike the server, it accepts any text, because it runs
 // while the user types.
+import { capitalized } from './format';
 
 export type TokenKind = 'field' | 'string' | 'number' | 'constant' | 'word' | 'operator' | 'bracket' | 'comment' | 'other';
 
@@ -90,5 +91,5 @@ export function readSyntaxError(query: string, position: string | null, body: st
   const from = [...lines.slice(0, line), [...lines[line]].slice(0, Number(m[2]) - 1).join('')].join('\n').length;
   const to = tokenize(query).find((t) => t.from <= from && from < t.to)?.to ?? from;
   const message = body.trim().replace('parameter q: ', '');
-  return { from, to, message: message.charAt(0).toUpperCase() + message.slice(1) };
+  return { from, to, message: capitalized(message) };
 }

@@ -4,7 +4,7 @@ import { getCustomers, type Customer, type CustomerList } from '../../api/custom
 import { useCached } from '../../api/use-cached';
 import { setQuery, useLocation } from '../../state/router';
 import { clockRange, formatPercent, formatSeconds } from '../../model/figures';
-import { groupDigits, plural } from '../../model/format';
+import { capitalized, groupDigits, plural } from '../../model/format';
 import '../../styles/customers.css';
 import { Answered } from '../answered';
 import { Banner } from '../banner';
@@ -87,7 +87,7 @@ function Summary({ of: list, withTime }: { of: CustomerList; withTime: boolean }
   const count = list.count ?? `${list.atLeast ? 'at least ' : ''}${plural(list.customers.length + (list.omitted ?? 0), 'customer')}`;
   return (
     <p class="headline">
-      {count[0].toUpperCase() + count.slice(1)} by <bdi>{list.attribute}</bdi>{withTime && `, ${clockRange(list.start, list.end)}`}{' '}
+      {capitalized(count)} by <bdi>{list.attribute}</bdi>{withTime && `, ${clockRange(list.start, list.end)}`}{' '}
       <Estimated from={list.estimatedFrom} />
     </p>
   );

@@ -4,6 +4,7 @@ import { useCached } from '../../api/use-cached';
 import { useRange } from '../../state/range';
 import { setQuery, useLocation } from '../../state/router';
 import { formatCallsBefore, formatPercent, formatPercentile } from '../../model/figures';
+import { capitalized } from '../../model/format';
 import type { Health } from '../../model/service-map';
 import { callsSelection, type Subject } from '../../model/subject';
 import { agoOf, allVersus, earlierSentence, previousSentence, readVersus, versusParam, versusWords } from '../../model/versus';
@@ -19,8 +20,6 @@ interface Charted {
   lines: Lines;
   linesBefore?: Lines;
 }
-
-const capitalized = (text: string): string => text[0].toUpperCase() + text.slice(1);
 
 function figureOf(measure: Measure, then: Figures, now: Figures): string {
   if (measure === 'rate') return formatCallsBefore(then, now);

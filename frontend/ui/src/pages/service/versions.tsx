@@ -42,6 +42,7 @@ function List({ service, spans = inService(service), all, range }: Props & { all
   const environments = [...new Set(all.versions.map((v) => v.environment))];
   const placeOf = (v: Version): Record<string, string> => (environments.length > 1 ? { environment: v.environment ?? noEnvironment } : {});
   const rows = environments.flatMap((name) => all.versions.filter((v) => v.environment === name).reverse());
+  const busiest = busiestOf(rows);
   const checked = rows.filter((v) => v.name && v.against !== undefined).sort((a, b) => b.first - a.first).slice(0, mostChecked);
   const releaseOf = (v: Version) => ({ service, version: v.name, ...placeOf(v), since: v.first, until: v.last + all.step });
   const callsIn = (v: Version): CountedSpans =>
@@ -62,7 +63,7 @@ function List({ service, spans = inService(service), all, range }: Props & { all
                   <span class="quiet kind">{seen(v)}</span>
                 </div>
               </th>
-              <td class="number"><Count n={v.calls} of={callsIn(v)} params={placeOf(v)}>{formatCallsIn(v, busiestOf(rows))}</Count></td>
+              <td class="number"><Count n={v.calls} of={callsIn(v)} params={placeOf(v)}>{formatCallsIn(v, busiest)}</Count></td>
               <td class="number"><ErrorShare of={v} spans={callsIn(v)} params={placeOf(v)} /><OtherOutcomes of={v} spans={callsIn(v)} params={placeOf(v)} /></td>
               {[formatPercentile(v.p50), formatPercentile(v.p95)].map((f, i) => <td key={i} class="number">{f}</td>)}
             </tr>
