@@ -51,7 +51,7 @@ const clock = (ms) => new Date(ms).toISOString().slice(11, 16);
 async function showsLastWeek() {
   const then = start - 7 * day;
   await label(new RegExp(`^The dashed lines show ${new Date(then).getUTCDate()} \\w+ ${clock(then)} to .*${clock(then + hour)}\\. Since then: p95 3×\\.$`));
-  assert.match(await panel('Duration').locator('.earlier-figure').innerText(), /week.*: ≈(99|10[01])/);
+  assert.match(await panel('Duration').locator('.earlier-figure').innerText(), /week.*: p95 ≈(99|10[01])/);
   assert.match(await panel('Duration').locator('figcaption').innerText(), /week/);
   assert.match(await panel('Calls').locator('.earlier-figure').innerText(), /: 120 calls$/);
 }

@@ -4,7 +4,7 @@ interface Props {
   values: readonly (number | null)[];
   /** The previous period, drawn behind in grey. */
   before?: readonly (number | null)[];
-  tone?: 'bad' | 'accent' | 'quiet';
+  tone?: 'bad' | 'minor' | 'accent' | 'quiet';
   /** The accessible name. Without one, the sparkline is decorative. */
   label?: string;
   /** The positions of deployments, from 0 to 1. */

@@ -48,5 +48,6 @@ test('of a whole list only its time is counted', () => {
 test('long values show where they differ', () => {
   const urls = ['/pickups', '/pay'].map((path) => `http://parcels.example.test:8080${path}`);
   assert.deepEqual(withoutCommonStart(urls), ['…/pickups', '…/pay']);
+  assert.deepEqual(withoutCommonStart(['requests.exceptions.ReadTimeout', 'requests.exceptions.HTTPError']), ['…ReadTimeout', '…HTTPError']);
   for (const kept of [urls.slice(1), ['GET /a', 'GET /b'], [...urls, '']]) assert.deepEqual(withoutCommonStart(kept), kept);
 });

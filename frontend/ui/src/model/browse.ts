@@ -46,7 +46,7 @@ export function withoutCommonStart(values: string[]): string[] {
   const [first] = values;
   const separators = values.length > 1 ? [...first.matchAll(/[/.: -]/g)].map((m) => m.index) : [];
   const cut = separators.findLast((at) => values.every((v) => v.startsWith(first.slice(0, at + 1)))) ?? 0;
-  return cut < longestCommonStart ? values : values.map((v) => `…${v.slice(cut)}`);
+  return cut < longestCommonStart ? values : values.map((v) => `…${v.slice(cut).replace(/^\./, '')}`);
 }
 
 interface Listed {

@@ -54,5 +54,5 @@ test('a count selects the role that it has counted', () => {
 
 test('a heading keeps the case of what the spans say', () => {
   for (const text of ['java.lang.NullPointerException', 'select * from carts', 'getUser in cart', 'calls.list in phone', 'timeout']) assert.equal(headingOfCount(text), text);
-  assert.deepEqual(['calls', 'calls from web to cart', 'failed requests of the incident'].map(headingOfCount), ['Calls', 'Calls from web to cart', 'Failed requests of the incident']);
+  assert.deepEqual(['calls', 'calls from web to cart', 'failed requests of acme', 'slow requests of the incident'].map(headingOfCount), ['Calls', 'Calls from web to cart', 'Failed requests of acme', 'Slow requests of the incident']);
 });

@@ -38,17 +38,19 @@ export function formatCallsBefore(before: Calls, now: Calls, busiest = now.rate)
 
 export const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
+const isSameDay = (a: number, b: number): boolean => new Date(a).toDateString() === new Date(b).toDateString();
+
 /** Formats as "14:31" in the local time zone, with the date if it is not today. */
 export function clockTime(ms: number, seconds = false, now = present()): string {
   const d = new Date(ms);
   const time = `${two(d.getHours())}:${two(d.getMinutes())}${seconds && d.getSeconds() > 0 ? ':' + two(d.getSeconds()) : ''}`;
-  return d.toDateString() === new Date(now).toDateString() ? time : `${d.getDate()} ${months[d.getMonth()]} ${time}`;
+  return isSameDay(ms, now) ? time : `${d.getDate()} ${months[d.getMonth()]} ${time}`;
 }
 
-/** Formats as "14:31 to 15:00". An end without a date would read as on the day of the start, so it gets "today". */
+/** Formats as "14:31 to 15:00". An end without a date is on the day of the start, so another day may be "today". */
 export function clockRange(start: number, end: number, seconds = false, now = present()): string {
-  const isToday = (ms: number) => new Date(ms).toDateString() === new Date(now).toDateString();
-  return `${clockTime(start, seconds, now)} to ${isToday(end) && !isToday(start) ? 'today ' : ''}${clockTime(end, seconds, now)}`;
+  const isOneDay = isSameDay(start, end);
+  return `${clockTime(start, seconds, now)} to ${!isOneDay && isSameDay(end, now) ? 'today ' : ''}${clockTime(end, seconds, isOneDay ? end : now)}`;
 }
 
 /** Formats a value of the named metric. largest chooses the unit of a rate, so that several values can share it. */

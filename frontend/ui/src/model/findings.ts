@@ -88,6 +88,14 @@ export function wordsOf(f: Finding): { measure: string; word?: string } {
   }
 }
 
+/** Names the line in a finding's chart. It is measured where the problem originates, and the title where requests enter. */
+export function seriesName(f: Finding): string {
+  const { measure } = wordsOf(f);
+  if (f.place || isOfAllServices(f)) return measure;
+  const where = f.dependency ? ` → ${f.dependency}` : f.operation ? ` (${f.operation})` : '';
+  return withNames(f, `${measure} of ${f.service}${where}`);
+}
+
 /** Reports whether before is a measurement. It is 0 for an entry that has failed from its first minute. */
 export const hasBefore = (f: Finding): boolean => Boolean(f.before || f.baseline);
 

@@ -31,7 +31,7 @@ test('the label has the earlier time, and what is missing is no change', () => {
   const now = at('06-10T12:00');
   const today = range('06-10T09:00', '06-10T10:00');
   const said = (e: Partial<Earlier>) => earlierSentence({ ...range('06-09T09:00', '06-09T10:00'), step: 60e3, coverage: 'whole', ...e }, today, 'yesterday', now);
-  const time = '9 Jun 09:00 to 9 Jun 10:00';
+  const time = '9 Jun 09:00 to 10:00';
   assert.equal(said({}), `The dashed lines show ${time}. No large change since then.`);
   assert.equal(said({ changes: [{ of: 'p95', before: 0.1, now: 0.3, worse: true }] }), `The dashed lines show ${time}. Since then: p95 3×.`);
   assert.equal(said({ coverage: 'none' }), `No calls are stored for ${time}, so nothing is compared.`);

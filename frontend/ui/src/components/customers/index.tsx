@@ -55,7 +55,12 @@ export function Customers({ of, request, version, name, door, harmed, failures =
         {!harmed && attributes.length > 1 && (
           <Segmented label="Attribute" value={attribute || (list?.attribute ?? '')} choices={attributes.map((key) => ({ value: key, label: key }))} onChange={(to) => setQuery({ attribute: to })} />
         )}
-        {!harmed && list?.attribute && <Segmented label="Order" value={sort} choices={orders} onChange={(to) => setQuery({ sort: to === 'requests' ? '' : to })} />}
+        {!harmed && list?.attribute && (
+          <div class="customers-order">
+            <span class="quiet" aria-hidden="true">Order</span>
+            <Segmented label="Order" value={sort} choices={orders} onChange={(to) => setQuery({ sort: to === 'requests' ? '' : to })} />
+          </div>
+        )}
         {list?.customers[0] && <DownloadButton of={params} name={name} list={list} />}
       </div>
       <Answered of={got} what="the customers">

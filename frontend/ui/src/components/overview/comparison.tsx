@@ -24,7 +24,7 @@ interface Charted {
 function figureOf(measure: Measure, then: Figures, now: Figures): string {
   if (measure === 'rate') return formatCallsBefore(then, now);
   // Waits for work have no duration.
-  return measure === 'errors' ? formatPercent(then.errors / then.calls) : then.p95 > 0 ? formatPercentile(then.p95) : '–';
+  return measure === 'errors' ? formatPercent(then.errors / then.calls) : then.p95 > 0 ? `p95 ${formatPercentile(then.p95)}` : '–';
 }
 
 /** Returns the control for the comparison with its label, and what it adds to each chart. The page has the previous period

@@ -10,7 +10,7 @@ import { useStore } from '../../state/store';
 import { inEnvironment } from '../../model/alerts';
 import type { Episode, Finding } from '../../model/answers';
 import { clockRange, clockTime, formatFigure } from '../../model/figures';
-import { blamedService, failedRequests, firstOf, incidentTone, isOfAllServices, withNames, wordsOf } from '../../model/findings';
+import { blamedService, failedRequests, firstOf, incidentTone, isOfAllServices, seriesName, withNames, wordsOf } from '../../model/findings';
 import { incidentOf } from '../../model/health';
 import { Answered } from '../answered';
 import { Banner, IncompleteBanner } from '../banner';
@@ -193,8 +193,8 @@ export function FindingChart({ finding: f, marks, large }: { finding: Finding; m
   const tone = f.until ? 'var(--ink-3)' : f.severity === 'minor' ? 'var(--warn)' : 'var(--error)';
   const isDuring = (at: number): boolean => at + step > f.since && at < (f.until ?? Infinity);
   return (
-    <TimeChart bare label={`${measure} over time`} height={large ? 180 : 104} start={start} step={step} marks={marks} still={large}
+    <TimeChart bare={!large} label={`${measure} over time`} height={large ? 160 : 104} start={start} step={step} marks={marks} still={large}
       shaded={large ? values.map((_, i) => isDuring(start + i * step)) : undefined} shade={tone}
-      lines={[{ name: measure, values, color: tone, filled: true }]} format={(v) => formatFigure(f.measure, v, Math.max(f.before, f.now))} />
+      lines={[{ name: large ? seriesName(f) : measure, values, color: tone, filled: true }]} format={(v) => formatFigure(f.measure, v, Math.max(f.before, f.now))} />
   );
 }

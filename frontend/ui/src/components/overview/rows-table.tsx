@@ -107,7 +107,7 @@ function Line({ row, busiest, table }: { row: Row; busiest: number; table: Props
       <th scope="row">{table.name(row)}</th>
       <td class="of-change">
         <div class="row-change">
-          {changed && <Sparkline values={row.lines[changed]} before={row.linesBefore?.[changed]} tone={isUnhealthy(row) ? 'bad' : 'quiet'} marks={marks} />}
+          {changed && <Sparkline values={row.lines[changed]} before={row.linesBefore?.[changed]} tone={!isUnhealthy(row) ? 'quiet' : row.problem?.minor ? 'minor' : 'bad'} marks={marks} />}
           <div><State of={row} busiest={busiest} /></div>
         </div>
       </td>

@@ -18,6 +18,7 @@ import { groupDigits, plural } from '../../model/format';
 import { inService, serviceLabel, serviceParams } from '../../model/services';
 import { nodeSubject, serviceSubject } from '../../model/subject';
 import { ofOperation, spanset } from '../../model/traceql';
+import { readVersus } from '../../model/versus';
 import { Examples } from './examples';
 import { PerRequest } from './per-request';
 
@@ -60,7 +61,8 @@ export function Waits({ of: d }: { of: Dependency }) {
 /** The statements by total time. The URL keeps the filter and the open statement. goesOn says that the dependency is
  * unhealthy now, so that a change may be red. */
 export function Statements({ of: d, range, goesOn }: { of: Dependency; range: ShownRange; goesOn: boolean }) {
-  const find = useLocation().query.get('find') ?? '';
+  const { query } = useLocation();
+  const find = query.get('find') ?? '';
   const noun = nouns[d.node.kind] ?? 'Statement';
   const wanted = find.trim().toLowerCase();
   const matches = (s: Statement): boolean => [s.text, ...s.endpoints.map((e) => `${e.service} ${e.operation ?? ''}`)].some((t) => t.toLowerCase().includes(wanted));
@@ -70,6 +72,7 @@ export function Statements({ of: d, range, goesOn }: { of: Dependency; range: Sh
       <div class="panel-head">
         <h2>{noun}s by total time</h2>
         <Estimated from={d.oneIn || d.statements.some((s) => s.now.estimatedFrom) ? d.spans : 0} />
+        {readVersus(query) && <p class="quiet">Changes here are from the previous period.</p>}
         {d.oneIn && <p class="quiet">Clew read one in {groupDigits(d.oneIn)} of the ordinary calls. A shorter time range is more exact.</p>}
         <input class="select filter" type="search" aria-label={`Filter ${noun.toLowerCase()}s`} placeholder="Filter" value={find} onInput={(e) => setQuery({ find: e.currentTarget.value })} />
       </div>

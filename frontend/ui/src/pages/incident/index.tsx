@@ -20,9 +20,8 @@ import { ReviewTag } from '../../components/overview/review-tag';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { RolesNote } from '../../components/roles-note';
-import { timeWords } from '../../model/alerts';
 import type { Incident } from '../../model/answers';
-import { clockTime } from '../../model/figures';
+import { clockRange, clockTime } from '../../model/figures';
 import { incidentTone, withNames } from '../../model/findings';
 import { endOf } from '../../model/incidents';
 import { incidentConditions } from '../../model/mutes';
@@ -109,7 +108,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
       <section class={`finding ${incidentTone(f, end)}`} aria-label="Summary">
         <div class="finding-words">
           <p>
-            <b>{i.next ? <a href={incidentHref(i.next, i.tenant)}>Became worse</a> : end ? 'Ended' : 'Ongoing'}</b> · {end && 'began '}{timeWords(i.since, end)}{i.tenant && <> · <bdi>{i.tenant}</bdi></>}{' '}
+            <b>{i.next ? <a href={incidentHref(i.next, i.tenant)}>Became worse</a> : end ? 'Ended' : 'Ongoing'}</b> · {end ? clockRange(i.since, end) : `since ${clockTime(i.since)}`}{i.tenant && <> · <bdi>{i.tenant}</bdi></>}{' '}
             <Severity of={f} end={end} /> <ReviewTag of={i.review} /> {isMutable && <Muted by={f.mutes} />}
           </p>
           <Lines of={f} range={around} />

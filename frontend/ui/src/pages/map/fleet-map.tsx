@@ -4,6 +4,7 @@ import { useShortcuts } from '../../state/keyboard';
 import { IconButton } from '../../components/icon-button';
 import { useGradual } from '../../components/use-gradual';
 import { useSize } from '../../components/use-size';
+import { busiestOf } from '../../model/figures';
 import { plural } from '../../model/format';
 import type { GraphNode } from '../../model/service-map';
 import { isUnhealthy } from '../../model/trouble';
@@ -47,6 +48,7 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
     <Gradual items={boxes.map((b, i) => <BoxLink box={b} place={i} at={drawing.boxes[i]} first={i === first} links={links} />)} />,
   ] : []), [laidOut, drawing, links.centre]);
   const urgent = useMemo(() => [...lines.keys()].sort((a, b) => byUrgency(lines[a], lines[b])), [lines]);
+  const busiest = useMemo(() => busiestOf(lines.map((l) => l.now)), [lines]);
   const lit = urgent.filter((i) => lines[i].from === pointed || lines[i].to === pointed);
   const labelled = lit.length > 0 ? lit : urgent.filter((i) => isUnhealthy(lines[i]) || lines.length <= fewLines);
 
@@ -73,7 +75,7 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
                 const [only] = l.edges.length === 1 ? l.edges : [];
                 return (
                   <a key={line} class={`map-label ${toneOf(l)}`} style={{ left: px(x), top: px(y) }} tabIndex={-1} href={only && links.calls(only)}
-                    title={`${only ? `${only.from} → ${only.to}` : plural(l.edges.length, 'edge')}: ${healthWords(l)}`}><MainFigures of={l} narrow /></a>
+                    title={`${only ? `${only.from} → ${only.to}` : plural(l.edges.length, 'edge')}: ${healthWords(l)}`}><MainFigures of={l} narrow busiest={busiest} /></a>
                 );
               })}
             </div>

@@ -71,7 +71,7 @@ function Troubled({ graph: { nodes, edges }, links, isCalm, listed }: Props) {
     : listed.alerts.some((a) => a.services?.includes(peer ?? name)));
   const troubled = nodes.filter((n) => isUnhealthy(n) && !isExplained(n)).sort(byUrgency);
   // Callers can see errors or delays that the callee's own spans lack.
-  const troubledEdges = edges.filter((e) => e.trouble).length;
+  const troubledEdges = edges.filter(isUnhealthy).length;
   const services = nodes.filter((n) => n.kind === 'service').length;
   return (
     <ul class="map-troubled" aria-label="Unhealthy">

@@ -31,11 +31,11 @@ export function NodeName({ node }: { node: GraphNode }) {
 
 /** Shows rate, errors and p95 for sighted users, and highlights unhealthy values. brief omits the rate, and narrow
  * rounds a count to thousands. */
-export function MainFigures({ of, brief, narrow, busiest }: { of: Health; brief?: boolean; narrow?: boolean; busiest?: number }) {
+export function MainFigures({ of, brief, narrow, busiest = of.now.rate }: { of: Health; brief?: boolean; narrow?: boolean; busiest?: number }) {
   if (of.failedStage && of.trouble?.includes('failing') && failsInStages(of)) {
     return <span class="map-figures" aria-hidden="true"><span class="failing">{groupDigits(of.failedStage.errors)}</span><span class="failing">failed</span></span>;
   }
-  const isLong = narrow && of.now.rate < 1 && of.now.calls >= 1000;
+  const isLong = narrow && busiest < 1 && of.now.calls >= 1000;
   const text = (f: (typeof mainFigures)[number]): string => (isLong && f.name === 'Calls' ? `${Math.round(of.now.calls / 1000)}k calls` : f.of(of.now, busiest));
   return (
     <span class="map-figures" aria-hidden="true">
