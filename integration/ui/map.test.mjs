@@ -61,9 +61,14 @@ test('a calm fleet is called healthy, but only once its incidents are known', as
 });
 
 test('who calls payment, whom does it call, and how does it do: one step', async () => {
+  const answer = page.waitForResponse(/\/api\/clew\/findings\?.*causes=true/).then((res) => res.json());
   await page.goto(`${base}/map?${shopTime}`);
-  const troubled = page.locator('.map-box.failing[title^="payment,"][title*="incident since"]');
+  const troubled = page.locator('.map-box[title^="payment,"][title*="incident since"]');
   await troubled.waitFor();
+  await judged();
+  // Checkout has three requests a minute, which may be too few to page.
+  const { severity } = (await answer).findings.find((f) => f.service === 'payment' && !f.until);
+  assert.match(await troubled.getAttribute('class'), severity === 'minor' ? /\bminor\b/ : /\bfailing\b/);
   await page.locator('.map-table tbody tr').nth(29).waitFor();
   await looksRight('shop');
   await troubled.click();

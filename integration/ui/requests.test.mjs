@@ -356,7 +356,7 @@ test('a firing alert has its chart, and an objective has its page', async () => 
 
 test('the page of an outage shows where calls fail, and its statement once', async () => {
   await go('incidents');
-  await page.locator('.incident-row.over').getByRole('link', { name: /pg-reviews/ }).first().click();
+  await page.locator('.incident-row.over', { hasText: 'pg-reviews' }).getByRole('link').first().click();
   assert.match(await region('Call paths that differ').getByRole('listitem').first().innerText(), /^Origin\s+SELECT reviews.*errors .* → [\d.]+\s%/s);
   assert.equal((await region('Summary').innerText()).match(/FROM reviews/g).length, 1);
   assert.equal(await page.locator('.next-steps a').count(), 4);
@@ -383,6 +383,6 @@ test('a result row has the message that only the log knows, and a phone has the 
   await page.getByText('cart: cannot add an item priced in EUR').first().waitFor();
   await page.getByRole('link', { name: 'Models', exact: true }).waitFor();
   await page.evaluate(() => document.fonts.ready);
-  const tops = await page.locator('.topbar > nav a').evaluateAll((links) => links.map((a) => a.offsetTop));
+  const tops = await page.locator('.topbar > nav a:visible').evaluateAll((links) => links.map((a) => a.offsetTop));
   assert.equal(new Set(tops).size, 1);
 });
