@@ -138,7 +138,7 @@ export function differenceWords(found: Found, claim: Claim | undefined, query: U
 }
 
 /** The words with which the pages begin to describe their counts. */
-const ownWords = /^(calls|spans|messages|(failed )?requests|model calls|slow calls)(,|$| (of|from|in|that|with|without) )|^[a-z ]+ of the incident$/;
+const ownWords = /^(calls|spans|messages|(failed |bad )?requests|model calls|slow calls)(,|$| (of|from|in|that|with|without) )|^[a-z ]+ of the incident$/;
 
 /** Returns the description of a count as a heading. It may also be a name, an exception or a statement, which keep their case. */
 export const headingOfCount = (what: string): string => (ownWords.test(what) ? capitalized(what) : what);
