@@ -1,1 +1,0 @@
-import{Lo as e}from"./index-DL166gXh.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};

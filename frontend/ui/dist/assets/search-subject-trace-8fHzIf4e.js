@@ -1,1 +1,0 @@
-import{Fi as e,Li as t,Qs as n,zs as r}from"./index-DL166gXh.js";function i({of:{outcome:i,status:a}}){if(i===`failed`)return n(`span`,{class:`badge error`},n(r,{name:`error`}),`Failed `,a);let o=e(i);return o?n(`span`,{class:`badge plain`,title:t[o].meaning},t[o].title,` `,a):a?n(`span`,{class:`badge plain`,title:`Status of the request`},a):null}export{i as t};
