@@ -65,7 +65,7 @@ func hangFacts(hang *paging.Hang) (facts []Fact) {
 }
 
 // joinHangs lets the finding for a hang absorb those that only show it from elsewhere: calls are missing behind it, and
-// the clients of a proxy before it give up.
+// the clients of a proxy before it give up. The drill worker-beside-hang needs it to absorb no others.
 func (f *finder) joinHangs() {
 	for _, p := range slices.Clone(f.Findings) {
 		if !p.Provisional || len(p.Conditions) == 0 || p.Conditions[0].Hang == nil || !slices.Contains(f.Findings, p) {
@@ -73,11 +73,12 @@ func (f *finder) joinHangs() {
 		}
 		c := p.Conditions[0]
 		f.Findings = slices.DeleteFunc(f.Findings, func(o *Finding) bool {
-			isAlike := o != p && (o.Until == 0) == (p.Until == 0) && paging.IsNear(rollups.Of(time.UnixMilli(o.Since)), c.Fall.From)
+			outlasts := o.Until == 0 && p.Until != 0
+			isAlike := o != p && !outlasts && paging.IsNear(rollups.Of(time.UnixMilli(o.Since)), c.Fall.From)
 			isFall := o.Kind == Silent || o.Kind == Traffic && o.Now < o.Before
 			blamed := cmp.Or(o.Dependency, o.Service)
 			isOnTheWay := o.Incident == p.Incident || o.Origin == Wait && blamed == c.Service || o.Origin == "" && slices.Contains(c.Hang.Callers, blamed)
-			isBehind := isFall && slices.Contains(f.judged.Involved, o.Service)
+			isBehind := isFall && slices.Contains(c.Hang.Stalled, o.Service)
 			if !isAlike || (!isOnTheWay && !isBehind) {
 				return false
 			}

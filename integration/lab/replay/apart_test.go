@@ -22,6 +22,17 @@ func TestFaultsStayApart(t *testing.T) {
 	}
 }
 
+// Neither may hide the other or take its incident, and the calls that a hang lacks are no further incident.
+func TestHangAndStoppedWorkerStayApart(t *testing.T) {
+	campaign := Campaign{Kinds: []string{"worker-beside-hang"}, Seed: testseed.New(t), Seeds: effort.Rounds(t, 1, 2, 20), Times: []int{1}}
+	campaign.Run(t, func(trial Trial, report *Report) {
+		hang, worker := report.Faults[0], report.Faults[1]
+		if hang.Verdict != Right || worker.Verdict != Right || len(hang.Incidents) != 1 {
+			t.Errorf("%+v:\n%v", trial, report)
+		}
+	})
+}
+
 // The faults differ only in their customer, whom the callers' spans do not name.
 func TestCustomersStayApart(t *testing.T) {
 	checkCustomers(t, rand.New(rand.NewPCG(testseed.New(t), 0)))

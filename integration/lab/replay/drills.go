@@ -45,6 +45,7 @@ var drills = []drill{
 	{"hang-with-timeout", Hangs, hangWithTimeout},
 	{"worker-after-quiet", Hangs, workerAfterQuiet},
 	{"worker-after-outage", Hangs, workerAfterOutage},
+	{"worker-beside-hang", Hangs, workerBesideHang},
 
 	{"blip", HarmlessOnes, func(s *scene) { s.blip(3 * time.Second) }},
 	{"short-outage", HarmlessOnes, func(s *scene) { s.blip(longestBlip) }},

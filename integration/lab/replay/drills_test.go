@@ -77,6 +77,7 @@ func TestDrills(t *testing.T) {
 		"hang-with-timeout":    {dead, code(504)},
 		"worker-after-quiet":   {"major 7m0s", of(mailer)},
 		"worker-after-outage":  {"major 7m0s", of(mailer)},
+		"worker-beside-hang":   {"major 7m0s", of(mailer)},
 		"lost-pod":             {"never", func(a arrived) bool { return a.service == catalog && a.Kind() == ptrace.SpanKindServer }},
 		"full-exporter":        {"never", func(a arrived) bool { return a.service == gateway && a.Kind() == ptrace.SpanKindServer }},
 		"scale-in":             {"never", of(catalog)},

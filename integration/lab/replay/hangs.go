@@ -85,6 +85,19 @@ func workerAfterOutage(s *scene) {
 	s.hangWorker(quiet)
 }
 
+// workerBesideHang stops the worker, and within two minutes a service deadlocks that has nothing to do with it.
+func workerBesideHang(s *scene) {
+	const reports = "reports"
+	s.ownPast = true
+	for _, r := range s.add(period{s.opened, s.start.Add(time.Hour)}, flow{reports, "GET /report", 0.5, 80 * time.Millisecond, 0}, 1) {
+		r.backend = ""
+	}
+	s.withStep(reports)
+	from := s.start.Add(s.between(0, 2))
+	s.hang(period{from, from.Add(s.between(7, 9))}, reports, func(r *request) bool { return r.entry == reports })
+	s.hangWorker(period{s.start, s.start})
+}
+
 // hangWorker begins up to two minutes after a time without messages. The worker's slots take some, and keep them.
 func (s *scene) hangWorker(quiet period) {
 	const slots = 4

@@ -112,11 +112,17 @@ func (s *scene) record() (*Recording, error) {
 		if s.spell > 0 {
 			f.End = f.Start.Add(s.spell)
 		}
-		f.demand(outcomes)
+		f.demand(slices.DeleteFunc(slices.Clone(outcomes), func(o outcome) bool { return s.isOfAnother(o, f) }))
 		f.End = end
 	}
 	e := &exporter{rng: s.rng, interval: pushInterval, arrival: s.arrival, offset: s.origin.Unix()}
 	pushes, err := e.pushes(requests)
 	pushes = slices.DeleteFunc(pushes, func(p Push) bool { return p.Received.After(end) })
 	return &Recording{Pushes: pushes, Faults: s.faults}, err
+}
+
+// isOfAnother reports whether an outcome is of a service that only another fault blames.
+func (s *scene) isOfAnother(o outcome, own *Fault) bool {
+	blames := func(f Fault) bool { return slices.Contains(f.Blame, o.entry.service) }
+	return !blames(*own) && slices.ContainsFunc(s.faults, blames)
 }

@@ -268,11 +268,26 @@ func (s *survey) calleesOf(names []string) []string {
 			callees[caller.Name] = append(callees[caller.Name], n.Name)
 		}
 	}
+	return reachedFrom(names, callees)
+}
+
+// stalledBy returns the services whose calls may fall if those of some services hang: their callers, directly or not,
+// and all that these call.
+func (s *survey) stalledBy(names ...string) []string {
+	callers := map[string][]string{}
+	for n := range s.services {
+		callers[n.Name] = append(callers[n.Name], s.callersOf(n)...)
+	}
+	return s.calleesOf(reachedFrom(names, callers))
+}
+
+// reachedFrom returns some names and all that their links lead to, in order.
+func reachedFrom(names []string, links map[string][]string) []string {
 	seen := map[string]bool{}
 	for todo := slices.Clone(names); len(todo) > 0; todo = todo[1:] {
 		if !seen[todo[0]] {
 			seen[todo[0]] = true
-			todo = append(todo, callees[todo[0]]...)
+			todo = append(todo, links[todo[0]]...)
 		}
 	}
 	return slices.Sorted(maps.Keys(seen))

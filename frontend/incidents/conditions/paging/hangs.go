@@ -38,8 +38,8 @@ type Hang struct {
 	// Service has their last finished step, or the Pods that finish nothing. Callee is what Service calls next, if
 	// that answers nobody.
 	Service, Callee rollups.Node
-	// Callers are the services that call the entry.
-	Callers []string
+	// Callers are the services that call the entry, and Stalled all whose calls may fall with it.
+	Callers, Stalled []string
 	// Pods are values of the resource attribute PodKey. AreSilent is set if they finish hardly any request.
 	PodKey    string
 	Pods      []string
@@ -88,6 +88,7 @@ func (j *judge) addHangs(ctx context.Context, entries []*Entry) {
 		}
 		if s.fall != nil {
 			s.hang.Callers = j.survey.callersOf(s.node())
+			s.hang.Stalled = j.survey.stalledBy(s.Service, s.hang.Service.Name, s.hang.Callee.Name)
 			s.addHung(s.fall)
 			s.hung = s
 		}
