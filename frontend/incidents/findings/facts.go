@@ -282,7 +282,7 @@ func causeFacts(f *Finding) (facts []Fact) {
 		add("stalled", service, words.ListOf(names))
 	}
 	if name := g.newOperation(); name != "" {
-		add("newOperation", f.Kind.Adjective(), name)
+		add("newOperation", f.Adjective(), name)
 	}
 	if reason := g.proxyReason(); reason != "" {
 		add("responseFlags", reason)
@@ -318,7 +318,7 @@ func causeFacts(f *Finding) (facts []Fact) {
 func statementFact(f *Finding) Fact {
 	var adjective string
 	if f.Kind != Calls {
-		adjective = f.Kind.Adjective()
+		adjective = f.Adjective()
 	}
 	if f.statementShare >= nearlyAll {
 		return fact("statement", adjective)

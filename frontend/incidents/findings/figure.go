@@ -20,6 +20,9 @@ func (f *Finding) Figure() string {
 func (f *Finding) measureName() string {
 	switch f.Kind {
 	case Errors:
+		if f.Hangs() {
+			return "Share of hung requests"
+		}
 		return "Error rate"
 	case Status:
 		if f.StatusCode == "" {

@@ -74,7 +74,7 @@ func TestHangsPage(t *testing.T) {
 		"an inner pod, before any step": {pages: "errors cart own -6..", says: `"cart-0"`, root: func(m, i int) *step {
 			return waitingFor(m >= from && i%3 == 0, server("cart", 5).inPod("cart", i%3))
 		}},
-		"an inner service, after its query": {pages: "errors cart own -6..", says: "The errors originate in cart.", root: func(m, _ int) *step {
+		"an inner service, after its query": {pages: "errors cart own -6..", says: "The requests hang in cart.", root: func(m, _ int) *step {
 			return waitingFor(m >= from, server("cart", 5, query(2)), query(2))
 		}},
 		"an inner service, before any step": {pages: "errors cart own -6..", says: "cart, which answers nobody", root: func(m, _ int) *step {

@@ -49,6 +49,12 @@ func (f *Finding) Describe(now time.Time) {
 	}
 }
 
+// Hangs reports whether the failed requests of a finding are mostly those that have not finished, and so have no errors.
+func (f *Finding) Hangs() bool {
+	isHang := func(o Fact) bool { return o.Kind == "hang" }
+	return f.Provisional && f.Kind == Errors && f.Facts != nil && slices.ContainsFunc(f.Facts.Title, isHang)
+}
+
 // Fault says in a sentence what is wrong with what a finding blames. It is empty if the title says that.
 func (f *Finding) Fault() string {
 	var facts Facts
@@ -58,6 +64,9 @@ func (f *Finding) Fault() string {
 	v := words.Voice{IsPast: f.Until != 0}
 	if f.Place != nil {
 		return v.Fill("The $1 $2$3", f.Place.Kind, f.Dependency, cmp.Or(v.Say(facts.Figures), v.Fill(" ${is|was} at fault.")))
+	}
+	if f.Hangs() && len(facts.Fault) > 0 {
+		return v.Fill("The requests ${hang|hung} in $1.", facts.Fault[0].Values...)
 	}
 	if fault := v.Say(facts.Fault.first()...); fault != "" && fault != v.Say(facts.Title.first()...) {
 		return fault + "."
@@ -86,7 +95,7 @@ func (f *Finding) when(now time.Time) string {
 // causeSentences says what the affected calls have in common: their attributes, and their error.
 func (f *Finding) causeSentences() (sentences []string) {
 	for _, c := range f.Causes {
-		calls := "the " + f.Kind.Adjective() + " calls"
+		calls := "the " + f.Adjective() + " calls"
 		others := "the others"
 		sample := ""
 		if c.Operation != "" {
@@ -202,11 +211,15 @@ func (f *Finding) HarmSentences(isBackground bool, hit *affected.Summary) (sente
 	if f.Kind != Status {
 		refused += " or cancelled"
 	}
+	verb := " failed"
+	if f.Hangs() {
+		verb = " hung"
+	}
 	switch failed := h.Lost - h.Refused; {
 	case failed >= 1 && h.Refused >= 1:
-		add(affected.Lost, failed, count(failed)+" failed and "+refused)
+		add(affected.Lost, failed, count(failed)+verb+" and "+refused)
 	case failed >= 1:
-		add(affected.Lost, failed, count(failed)+" failed")
+		add(affected.Lost, failed, count(failed)+verb)
 	case h.Refused >= 1:
 		add(affected.Lost, h.Refused, refused)
 	}
@@ -216,7 +229,10 @@ func (f *Finding) HarmSentences(isBackground bool, hit *affected.Summary) (sente
 	return sentences
 }
 
-// Adjective returns the word for the affected calls of a kind of finding.
-func (k Kind) Adjective() string {
-	return cmp.Or(map[Kind]string{Errors: "failed", Slow: "slow", Creep: "slow"}[k], "affected")
+// Adjective returns the word for the affected calls of a finding.
+func (f *Finding) Adjective() string {
+	if f.Hangs() {
+		return "hung"
+	}
+	return cmp.Or(map[Kind]string{Errors: "failed", Slow: "slow", Creep: "slow"}[f.Kind], "affected")
 }

@@ -71,10 +71,12 @@ func (w *writer) place() string {
 		return fault
 	}
 	trouble := "The errors ${originate|originated}"
-	switch w.Kind {
-	case findings.Status:
+	switch {
+	case w.Hangs():
+		trouble = "The requests ${hang|hung}"
+	case w.Kind == findings.Status:
 		trouble = "The refusals ${originate|originated}"
-	case findings.Slow, findings.Creep:
+	case w.Kind == findings.Slow, w.Kind == findings.Creep:
 		trouble = "The latency ${originates|originated}"
 	}
 	switch {
@@ -109,7 +111,7 @@ func (w *writer) sentenceOf(c findings.Cause) string {
 	case c.Affected >= nearlyAll:
 		share = "Nearly all"
 	}
-	calls := w.Kind.Adjective() + " calls"
+	calls := w.Adjective() + " calls"
 	if c.Operation != "" {
 		calls += " to " + words.OperationWords(c.Operation)
 	}

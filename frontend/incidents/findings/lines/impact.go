@@ -63,13 +63,15 @@ func (w *writer) missingCalls() float64 {
 	return max(w.Before-w.Now, 0) * float64(end-w.Since) / 1e3
 }
 
+// callers names the services that a finding reaches. Its own service alone is left out: the title and the evidence name
+// that, so it would read as its own caller.
 func (w *writer) callers() string {
 	names := w.Suffering
 	if w.Dependency != "" && w.Service != "" && !slices.Contains(names, w.Service) {
 		names = append([]string{w.Service}, names...)
 	}
 	switch {
-	case len(names) == 0:
+	case len(names) == 0, w.Place == nil && slices.Equal(names, []string{w.Service}):
 		return ""
 	case w.Place != nil: // each team looks for its own
 		return "Affected services: " + listOf(slices.Sorted(slices.Values(names)), len(names)) + "."

@@ -126,9 +126,31 @@ func TestLines(t *testing.T) {
 				f.Facts.Cause = []findings.Fact{fact("responseFlags", "it failed"), fact("timeout", "1.5 s"), fact("statement", "slow")}
 				f.Causes = []findings.Cause{{Attribute: "name", Value: "SELECT", Affected: 1}}
 			},
-			"1 request failed. About 160 requests took 1.4 s longer. Affected callers: cart.",
+			"1 request failed. About 160 requests took 1.4 s longer.",
 			"The latency originates in pg. Nearly all of the additional slow calls run “SELECT ?”.",
 			"p95 of calls from cart to pg: 4 ms → 1.5 s, in 89 calls. Calls are cancelled after a timeout, for example after 1.5 s.",
+		},
+		"a database, and a caller of its caller": {
+			func(f *findings.Finding) {
+				f.Origin = findings.Dependency
+				f.Dependency = "pg"
+				f.Suffering = []string{"web"}
+			},
+			lost + " Affected callers: cart and web.", "The errors originate in pg. The root cause is not known.",
+			"Error rate of calls from cart to pg: 0 % → 30 % on average, in 89 calls.",
+		},
+		"a hang": {
+			func(f *findings.Finding) {
+				f.Provisional = true
+				f.Causes = version
+				f.Facts.Title = findings.Clause{fact("shareOfRequests", "30 %", "cart"), fact("hang")}
+				f.Facts.Cause = []findings.Fact{fact("stepsArrive")}
+				f.Facts.Measured = "cart"
+			},
+			"About 26 requests hung.",
+			"The requests hang in cart (AddItem). All hung calls are on version 1.13.0. " +
+				"The requests start but do not finish: only their child spans arrive.",
+			"Share of hung requests of cart: 0 % → 30 % on average, in 89 calls.",
 		},
 		"a silence": {
 			func(f *findings.Finding) {
