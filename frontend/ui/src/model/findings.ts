@@ -19,10 +19,13 @@ export function firstOf(list: Finding[]): Finding[] {
   return [...open, ...list.filter((f) => f.until).filter((f, i) => i < (f.severity === 'minor' ? 3 : 8))];
 }
 
+/** Rounds a half as the server does, so that 405 is 400 in a table as in a sentence. */
+const twoDigits = new Intl.NumberFormat('en', { maximumSignificantDigits: 2, roundingMode: 'halfEven', useGrouping: false });
+
 /** An estimate of requests, rounded as in an incident's impact. It is empty for none. */
 export function aboutWords(requests: number): string {
   if (requests < 1) return '';
-  return requests < 1.5 ? '1' : `about ${groupDigits(Math.round(Number(requests.toPrecision(2))))}`;
+  return requests < 1.5 ? '1' : `about ${groupDigits(Math.round(Number(twoDigits.format(requests))))}`;
 }
 
 /** The requests that an incident has made fail, without the refused ones. It is empty if there are none, or they are not known. */
@@ -51,8 +54,11 @@ export const blames = (f: Finding, s: ServiceID): boolean => (f.origin === 'wait
 /** Whether a service causes a finding or is affected by it. */
 export const concerns = (f: Finding, s: ServiceID): boolean => isOf(f, s) || blames(f, s) || (f.suffering?.includes(s.name) ?? false);
 
-/** The services that a finding affects. The direct caller of a dependency comes first. */
-export const affectedCallers = (f: Finding): string[] => [...new Set([...(f.dependency ? [f.service] : []), ...(f.suffering ?? [])])];
+/** The services that a finding affects. The direct caller of a dependency comes first. Alone, it would read as its own caller. */
+export function affectedCallers(f: Finding): string[] {
+  const names = [...new Set([...(f.dependency ? [f.service] : []), ...(f.suffering ?? [])])];
+  return f.place || names.some((name) => name !== f.service) ? names : [];
+}
 
 export const affectedWords = (f: Finding): string => (f.place ? 'Affected services' : 'Affected callers');
 

@@ -28,6 +28,7 @@ const harmFacts = (harm: object, more = {}) =>
 test('the numbers are those of the impact, none is 0, and refusals are no failures', () => {
   const harms = (harm: object): string[] => harmFacts(harm, { counted: { lost: 20 } }).map((fact) => `${fact.name} ${fact.value}`);
   assert.deepEqual(harms({ lost: 1527 }), ['Failed requests about 1\u2009500']);
+  assert.deepEqual([405, 406, 415].flatMap((lost) => harms({ lost })), [400, 410, 420].map((n) => `Failed requests about ${n}`));
   assert.deepEqual(harms({ lost: 0.2 }), []);
   assert.deepEqual(harms({ lost: 60, refused: 45, background: { delayed: 1 } }), [
     'Failed requests about 15', 'Refused or cancelled requests about 45', 'Slow messages and jobs 1',
@@ -62,6 +63,17 @@ test('the page says that a problem returned, and links no number that covers ano
 test('the service of a finding that blames a dependency is its caller', () => {
   const names = factsOf({ ...incident, finding: { ...incident.finding, kind: 'errors', measure: 'errors', dependency: 'reco' } }).map((fact) => fact.name);
   assert.deepEqual(names.slice(0, 2), ['Caller', 'Dependency']);
+});
+
+test('the Markdown leaves the figures to the lines, which say whose calls they count', () => {
+  const finding = { ...incident.finding, kind: 'errors', measure: 'errors', before: 0.1, now: 0.3, calls: 9, harm: { lost: 3, background: { lost: 2 } } };
+  const names = factsOf({ ...incident, finding } as Incident).filter((fact) => fact.isInLines).map((fact) => fact.name);
+  assert.deepEqual(names, ['Errors before', 'Errors during it', 'Calls', 'Failed requests']);
+});
+
+test('a service is not listed as its own caller', () => {
+  const callers = (suffering: string[]) => factsOf({ ...incident, finding: { ...incident.finding, dependency: 'pg', suffering } }).find((fact) => fact.callers)?.subject;
+  assert.deepEqual([[], ['pay'], ['web']].map(callers), [undefined, undefined, 'pay, web']);
 });
 
 test('a callee that has spans is a service, and no dependency', () => {

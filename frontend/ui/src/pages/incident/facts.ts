@@ -18,6 +18,8 @@ export interface Fact {
   page?: Subject;
   /** Whether subject lists the affected callers. */
   callers?: boolean;
+  /** Whether the line of the impact or the evidence has this figure, and says there what it counts. */
+  isInLines?: boolean;
   counted?: { n: number; of: CountedSpans };
 }
 
@@ -31,7 +33,8 @@ function harmFacts(what: string, harm?: Harm, spans?: CountedSpans): Fact[] {
   const fact = (adjective: string, n: number, kind?: 'lost' | 'delayed'): Fact[] => {
     const name = `${adjective} ${what}`;
     const of = spans && kind && { ...spans, only: { ...spans.only, harm: kind }, what: `${name.toLowerCase()} of the incident`, about: true };
-    return n >= 1 ? [{ name, value: aboutWords(n), counted: of && { n, of } }] : [];
+    const isInLines = what === 'requests' && kind !== 'delayed';
+    return n >= 1 ? [{ name, value: aboutWords(n), isInLines, counted: of && { n, of } }] : [];
   };
   const { lost = 0, refused = 0, delayed = 0, waited = 0 } = harm ?? {};
   const mostFailed = 2 * refused <= lost; // the list has both kinds, so the larger number leads to it
@@ -64,9 +67,9 @@ export function factsOf(i: Incident): Fact[] {
     ...named('Environment', f.environment), ...named('Only', f.only), ...named('Status code', f.statusCode),
     ...named('Owner', Object.entries(i.owner ?? {}).map((label) => label.join(': ')).join(', ')),
     { name: end ? 'Duration' : 'Duration so far', value: lengthWords((end ?? i.seen) - i.since) },
-    ...(hasBefore(f) ? [{ name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: figure(f.before) }] : []),
-    { name: `${measure} during it`, value: figure(f.now) },
-    ...(f.calls !== 0 ? [{ name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls }] : []),
+    ...(hasBefore(f) ? [{ name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: figure(f.before), isInLines: true }] : []),
+    { name: `${measure} during it`, value: figure(f.now), isInLines: true },
+    ...(f.calls !== 0 ? [{ name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls, isInLines: true }] : []),
     ...harmFacts('requests', f.harm, harmed()),
     ...harmFacts('messages and jobs', f.harm?.background, harmed({ background: 'true' })),
     ...named(affectedWords(f), affectedCallers(f).join(', ')).map((fact) => ({ ...fact, callers: true })),

@@ -35,17 +35,19 @@ export function markdownOf(i: Incident, facts: Fact[], moments: Moment[], change
   const address = (id: string, key?: string): string =>
     href(`/incident/${encodeURIComponent(id)}`, new URLSearchParams({ environment: '', namespaces: '', ...(i.tenant && { tenant: i.tenant }), ...(key && { [openParam]: key }) }));
   const change = (p: Path): string => sentence(
-    f.kind === 'errors' ? failureWords(p) : `${formatChange(p.change)} per request (now ${formatSeconds(p.selection?.critical ?? 0)})`, 'in', prose(`${p.service} ${operationName(p)}`));
+    f.kind === 'errors' ? failureWords(p) : `${formatChange(p.change)} per request (now ${formatSeconds(p.selection?.critical ?? 0)})`, 'in', prose(`${p.service} ${operationName(p)}`),
+    p.within && `under ${prose(`${p.within.service} ${operationName(p.within)}`)}`);
   const moment = (m: Moment, k: number): string =>
     sentence(`${utc(m.at, moments[k - 1]?.at)}: ${m.what}`, m.link && `[${m.link.text}](${address(m.link.id)})`, prose(m.subject ?? ''));
   const time = end ? `lasted ${lengthWords(end - i.since)}, from ${utc(i.since)} to ${utc(end, i.since)}` : `has been going on since ${utc(i.since)}`;
   const { impact = '', cause = '', evidence = '' } = f.lines ?? {};
   const details = f.lines ? notSaidIn(`${impact} ${cause} ${evidence}`, f.details ?? []).join(' ') : f.summary;
+  const unsaid = facts.filter((fact) => !f.lines || !fact.isInLines);
   return `${[
     `## ${prose(f.title)}`,
     `This [${f.severity} incident](${address(i.id)}) ${time}.`,
     ...caveatsOf(i).map(prose),
-    ...section('Impact', prose(impact), list(facts.map((fact) => sentence(`${fact.name}:`, fact.value, prose(fact.subject ?? ''))))),
+    ...section('Impact', prose(impact), list(unsaid.map((fact) => sentence(`${fact.name}:`, fact.value, prose(fact.subject ?? ''))))),
     ...section('Cause', prose(`${cause} ${evidence}`), ...quotesOf(f).map(([heading, text]) => `${heading}:\n\n${codeBlock(text)}`)),
     ...section('Timeline', list(moments.map(moment))),
     ...section('Details', prose(details ?? '')),
