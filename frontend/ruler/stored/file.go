@@ -130,11 +130,19 @@ func (r *Rule) groupNode() (*yaml.Node, error) {
 		field{"environment", quoted(r.Environment)}, field{"requests", flag(r.Requests)}, field{"labels", texts(asTemplates(r.Labels))}, field{"annotations", texts(annotations)}), nil
 }
 
+// plainValue is a template for a value with four digits, or all of a larger one. humanize would write 0.2 as 200m.
+const plainValue = `{{ if and (gt $value -1000.0) (lt $value 1000.0) }}{{ printf "%.4g" $value }}{{ else }}{{ printf "%.0f" $value }}{{ end }}`
+
 // description returns a template that states the value and the threshold.
 func (a *Alert) description() string {
-	show := map[string]string{"": "humanize }}", "ratio": "humanizePercentage }}", "seconds": "humanizeDuration }}", "rate": "humanize }} per second"}[a.Unit]
+	value, threshold := plainValue, strconv.FormatFloat(*a.Threshold, 'f', -1, 64)
+	if show := map[string]string{"ratio": "humanizePercentage", "seconds": "humanizeDuration"}[a.Unit]; show != "" {
+		value = "{{ $value | " + show + " }}"
+		threshold = `{{ "` + number(*a.Threshold) + `" | ` + show + " }}"
+	}
+	unit := map[string]string{"rate": " per second"}[a.Unit]
 	side := map[string]string{">": "above", "<": "below"}[a.Op]
-	return "The value is {{ $value | " + show + ", which is " + side + ` {{ "` + number(*a.Threshold) + `" | ` + show + "."
+	return "The value is " + value + unit + ", which is " + side + " " + threshold + unit + "."
 }
 
 // asTemplates returns templates that expand to the given texts.

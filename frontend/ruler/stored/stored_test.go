@@ -51,6 +51,25 @@ func TestConditionAppliesToTheWholeQuery(t *testing.T) {
 	}
 }
 
+func TestDescriptionHasPlainNumbers(t *testing.T) {
+	for _, c := range []struct {
+		unit             string
+		value, threshold float64
+		want             string
+	}{
+		{"", 7.0 / 30, 0.01, "The value is 0.2333, which is above 0.01."},
+		{"", 2345678.9, 1e6, "The value is 2345679, which is above 1000000."},
+		{"rate", 0.5, 0.1, "The value is 0.5 per second, which is above 0.1 per second."},
+		{"seconds", 0.5, 0.1, "The value is 500ms, which is above 100ms."},
+	} {
+		template := (&Alert{Op: ">", Threshold: &c.threshold, Unit: c.unit}).description()
+		got, err := (&rulefile.Templates{ExternalURL: &url.URL{}}).Expand(t.Context(), template, promql.Sample{F: c.value})
+		if got != c.want || err != nil {
+			t.Errorf("got %q, %v, want %q", got, err, c.want)
+		}
+	}
+}
+
 func TestTextStaysText(t *testing.T) {
 	for _, text := range []string{`{{ query "up" }}`, `"}} {{ $value`, "it's: # no\n- comment", "null", "007", "*a &b !!c", "a\u00a0b\u200b\u2028\t", `\n\`, "日本語 🎉", "<b>", " x "} {
 		name := "n " + strings.Join(strings.Fields(text), " ")
