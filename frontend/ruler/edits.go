@@ -151,7 +151,7 @@ func (w *worker) followEdits(next map[string]*definition) {
 	heirs := heirsOf(w.state.Rules, next)
 	states := map[string]*ruleState{}
 	for key, d := range next {
-		states[key] = &ruleState{Definition: d}
+		states[key] = &ruleState{Definition: d, labelledAt: time.Now()}
 	}
 	w.alertBytes = 0
 	for key, old := range w.state.Rules {
@@ -180,6 +180,7 @@ func (w *worker) edit(key string, rs ruleState, next *definition) *ruleState {
 	case !maps.Equal(old.Labels, next.Labels): // receivers know an alert by its labels
 		w.end(key, slices.Concat(rs.Alerts, rs.Failing), ruleEdited)
 		rs.Alerts, rs.Failing = relabelled(rs.Alerts, old.Labels, next.Labels), nil
+		rs.labelledAt = time.Now()
 	case old.Condition != next.Condition:
 		rs.Alerts = slices.Clone(rs.Alerts)
 		for i := range rs.Alerts {

@@ -77,6 +77,27 @@ func TestEditOfAFileIsNoRecovery(t *testing.T) {
 	}
 }
 
+func TestAlertIsNotOlderThanItsRule(t *testing.T) {
+	const rule = `groups: [{name: g, rules: [{alert: High, expr: vector(5)}]}]`
+	for name, before := range map[string]string{"added": "groups: []", "renamed": strings.Replace(rule, "High", "Tall", 1)} {
+		t.Run(name, func(t *testing.T) {
+			withWebhook(t, "", func(l *lab) {
+				l.write("a.yaml", before)
+				l.start(nil)
+				l.until(3)
+				time.Sleep(5 * time.Second)
+				edited := time.Now()
+				l.write("a.yaml", rule)
+				for _, a := range l.wantFiring(6, "High") {
+					if a.StartsAt.Before(edited) {
+						t.Errorf("the alert starts at %v, and its rule at %v", a.StartsAt, edited)
+					}
+				}
+			})
+		})
+	}
+}
+
 func TestEditOfAFileEscapesNoMute(t *testing.T) {
 	for name, c := range fileEdits {
 		t.Run(name, func(t *testing.T) {

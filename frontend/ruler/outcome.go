@@ -54,7 +54,7 @@ func (w *worker) enter(o outcome) (good bool) {
 		if grown := bytesOf(active) - bytesOf(old.Alerts); grown > 0 && w.alertBytes+grown > int64(w.cfg.MaxAlertBytes) {
 			o.err = w.tooManyAlerts()
 		} else {
-			distinguish(active, old.Alerts)
+			distinguish(active, old.Alerts, old.labelledAt)
 			rs.Alerts, rs.Good, rs.Lapsed = active, o.at, false
 			rs.Omission, rs.Former = o.omission, outlived(old.Former, active, o.interval)
 			w.alertBytes += grown
@@ -96,7 +96,7 @@ func (w *worker) raise(o *outcome, most time.Duration) error {
 	if grown > 0 && w.alertBytes+grown > int64(w.cfg.MaxAlertBytes) {
 		return w.tooManyAlerts()
 	}
-	distinguish(rs.Alerts, old.Alerts)
+	distinguish(rs.Alerts, old.Alerts, old.labelledAt)
 	w.alertBytes += grown
 	w.state.Rules[o.key] = &rs
 	w.logChanges(o, &old, &rs)
@@ -105,15 +105,15 @@ func (w *worker) raise(o *outcome, most time.Duration) error {
 
 // distinguish gives the alerts that have just fired an ID of their own, because a rule that is removed and added
 // again can fire twice at one evaluation time. It adds a random part of a millisecond to FiredAt, which is a part
-// of the ID.
-func distinguish(active, old []alert) {
+// of the ID. No alert fires before earliest, although the first evaluation of a rule is for a time before it existed.
+func distinguish(active, old []alert, earliest time.Time) {
 	fired := map[string]bool{}
 	for i := range old {
 		fired[old[i].id()] = old[i].firing()
 	}
 	for i := range active {
 		if a := &active[i]; a.firing() && !fired[a.id()] {
-			a.FiredAt = a.FiredAt.Add(1 + rand.N(time.Millisecond-1))
+			a.FiredAt = later(a.FiredAt, earliest.Truncate(time.Millisecond)).Add(1 + rand.N(time.Millisecond-1))
 		}
 	}
 }

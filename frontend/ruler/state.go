@@ -76,6 +76,8 @@ type ruleState struct {
 	// Definition is that of an alerting rule, and Former has what mutes saw of it before its edits. 0.6.0 drops both.
 	Definition *definition        `cbor:",omitempty"`
 	Former     []receivers.Former `cbor:",omitempty"`
+	// labelledAt is when the rule was added, or got its name and labels. Only the next evaluation needs it, so it is not stored.
+	labelledAt time.Time
 }
 
 func newState() *state {
