@@ -146,6 +146,11 @@ func (p *plan) textOf(e *entry) receivers.Details {
 func (p *plan) message(e *entry, d *delivery) *receivers.Message {
 	m := &receivers.Message{Details: p.textOf(e), Key: e.Key, Fingerprint: e.Fingerprint, StartsAt: time.UnixMilli(e.Start), UI: p.o.UIOf(p.id)}
 	if !d.Opened {
+		if m.Outcome() != "" { // the alert has ended meanwhile, which only its resolution may tell
+			m.Annotations = maps.Clone(m.Annotations)
+			delete(m.Annotations, receivers.OutcomeAnnotation)
+			m.Annotations["summary"] = cmp.Or(e.FiringSummary, m.Annotations["summary"])
+		}
 		return m
 	}
 	last := p.lastOf(e, d)

@@ -70,6 +70,30 @@ func TestResolutionKeepsItsTextAcrossARestart(t *testing.T) {
 	})
 }
 
+func TestRetriedOpeningHasNoOutcome(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.respondWith(always(http.StatusServiceUnavailable))
+		f, a := l.start(), firing("A")
+		a.Annotations = map[string]string{"summary": "calls fail"}
+		f.offer(a)
+		l.want(time.Second)
+		a.Annotations = map[string]string{"summary": "calls fail. Its rule was deleted.", "outcome": "removed"}
+		f.offer(resolved(a))
+		l.want(time.Minute)
+		f.stop()
+		var summaries []string
+		l.respondWith(func(got arrival) int {
+			summaries = append(summaries, got.Alerts[0].Annotations["summary"])
+			return 0
+		})
+		l.start()
+		l.want(time.Minute, "chat firing A", "chat resolved A removed")
+		if got := strings.Join(summaries, " | "); got != "calls fail | calls fail. Its rule was deleted." {
+			l.Errorf("the summaries are %q", got)
+		}
+	})
+}
+
 func TestNotificationsWaitForTheStore(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.storeDown.Store(true)

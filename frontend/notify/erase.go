@@ -20,7 +20,7 @@ func (n *Notifier) Purge(ctx context.Context, id tenant.ID, r *deletion.Record) 
 	}
 	err = n.update(ctx, id, func(o *outbox) error {
 		for _, e := range o.Entries {
-			e.Details = nil
+			e.Details, e.FiringSummary = nil, ""
 		}
 		if r.DeletesTenant() {
 			o.Mutes = slices.DeleteFunc(o.Mutes, func(m Mute) bool { return m.At <= r.Hidden.UnixMilli() })

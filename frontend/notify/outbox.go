@@ -58,6 +58,8 @@ type entry struct {
 	Next string `json:"next,omitempty"`
 	// Outcome is that of its resolution. It holds no text from spans, so it outlasts Details.
 	Outcome string `json:"outcome,omitempty"`
+	// FiringSummary is the summary from before the outcome, for the openings that were still due. It goes with Details.
+	FiringSummary string `json:"firingSummary,omitempty"`
 	// Muted holds back the opening.
 	Muted bool `json:"muted,omitempty"`
 	// To has the deliveries by the names of their receivers.
@@ -109,7 +111,7 @@ func (e *entry) isDue(d *delivery) bool {
 
 // bytes estimates the size of the stored entry. JSON takes up to six bytes for one of a text.
 func (e *entry) bytes() int {
-	details, _ := json.Marshal(e.Details) // strings never fail
+	details, _ := json.Marshal([]any{e.Details, e.FiringSummary}) // strings never fail
 	return 160 + len(e.Next) + len(e.Outcome) + 180*len(e.To) + len(details)
 }
 

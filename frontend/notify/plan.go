@@ -107,7 +107,7 @@ func (p *plan) forget(hasSavedOffer bool) {
 		if e.Source != p.source.Name || !e.ended() || len(e.To) > 0 || quoted[e.Key] {
 			return false
 		}
-		e.Details, e.Fingerprint = nil, ""
+		e.Details, e.Fingerprint, e.FiringSummary = nil, "", ""
 		return hasSavedOffer && p.alert(e) == nil && p.passed(e.agesFrom(), rememberFor)
 	})
 }
@@ -197,8 +197,7 @@ func (p *plan) follow(e *entry) {
 			p.withdraw(e)
 		}
 	case a.resolved():
-		p.end(e, a.EndsAt)
-		e.Outcome = a.details().Outcome()
+		p.end(e, a.EndsAt, a.details().Outcome())
 		if a.Successor != "" {
 			e.Next = p.keyOf(a.Successor)
 		}
@@ -217,20 +216,28 @@ func (p *plan) keepLastWords(e *entry) {
 	p.room += e.bytes()
 	e.Details = shortened(a.details())
 	if e.bytes() > p.room {
-		e.Details.Annotations = nil
+		e.Details.Annotations, e.FiringSummary = nil, ""
 	}
 	p.room -= e.bytes()
 }
 
-func (p *plan) end(e *entry, at time.Time) {
+// end ends an entry whose Details are still those of its opening. outcome is empty for a recovery.
+func (p *plan) end(e *entry, at time.Time, outcome string) {
+	p.room += e.bytes()
+	e.Outcome = outcome
+	for _, d := range e.To {
+		if !d.Opened && outcome != "" && e.Details != nil {
+			e.FiringSummary = cmp.Or(e.Details.Annotations["summary"], e.Details.Labels[receivers.NameLabel])
+		}
+	}
+	p.room -= e.bytes()
 	e.End = max(at.UnixMilli(), e.Start, 1)
 	e.Behind = p.behind().Milliseconds()
 }
 
 // withdraw ends an entry that its source no longer offers. Nothing says that it has recovered.
 func (p *plan) withdraw(e *entry) {
-	p.end(e, p.now)
-	e.Outcome = receivers.Withdrawn
+	p.end(e, p.now, receivers.Withdrawn)
 	if e.Details != nil {
 		e.Details.Annotations = e.Details.WithOutcome(e.Outcome, "Clew has lost track of this alert, and cannot tell whether it has recovered.")
 	}
