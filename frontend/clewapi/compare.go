@@ -96,7 +96,7 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 			return nil, err
 		}
 		if out.Typical == nil {
-			return nil, notCompared("no other trace of that time has a call of this operation that did not fail: name a trace to compare with", &out.completeness)
+			return nil, notCompared("no other trace of that time and environment has a call of this operation that did not fail: name a trace to compare with", &out.completeness)
 		}
 		restrictQuery(ctx, &out.Typical.Query)
 		req.traces[1], req.spans[1] = []trace.ID{out.Typical.Trace}, trace.SpanID{}

@@ -106,6 +106,17 @@ func (tr *Tree) pathCondition() string {
 	return ""
 }
 
+// environmentOf returns the environment that a resource names, or "".
+func (tr *Tree) environmentOf(resource pcommon.Resource) string {
+	return tr.rules.EnvironmentOf(func(key string) storage.Value {
+		v, ok := resource.Attributes().Get(key)
+		if !ok {
+			return storage.Value{}
+		}
+		return storage.Value{Type: storage.Text, Text: v.Str()}
+	})
+}
+
 func text(s string) string { return traceql.Value{Type: traceql.String, S: s}.String() }
 
 // successCondition also admits the spans without a code, because some operations never have one.
@@ -116,9 +127,9 @@ func (f *Finder) successCondition(service string, w *window) (string, error) {
 	return overrules.Correct(own, derived.OutcomeOK), err
 }
 
-// FindTypical returns a successful call of about median duration that has the same operation as a's request
-// and is in another trace. It returns nil if there is none. If the request names no endpoint, as that of a proxy
-// whose application is down, it prefers a call with the same path.
+// FindTypical returns a successful call of about median duration that has the same operation and environment as
+// a's request, and is in another trace. It returns nil if there is none. If the request names no endpoint, as that
+// of a proxy whose application is down, it prefers a call with the same path.
 //
 // It searches the hour before a, because a's problem may also affect the calls around a. It widens the
 // search only if that hour has few calls. If ago is positive, it searches only the hour that ended that
@@ -137,6 +148,7 @@ func (f *Finder) find(ctx context.Context, a *Tree, ago time.Duration, among str
 	call := a.span(a.request)
 	conditions := "resource.service.name = " + text(a.service(a.request)) + " && span:operation = " + text(a.operation(a.request).name)
 	resource := trace.DecodeResource(a.t, int(a.t.Scopes[call.Scope].Resource)).Resource()
+	conditions += " && span:environment = " + text(a.environmentOf(resource))
 	if namespace, ok := resource.Attributes().Get(semconv.ServiceNamespace); ok && namespace.Str() != "" {
 		conditions += " && " + traffic.InNamespace(namespace.Str())
 	}

@@ -101,3 +101,17 @@ func TestTypicalOfFewCalls(t *testing.T) {
 		}
 	}
 }
+
+func TestTypicalIsOfTheSameEnvironment(t *testing.T) {
+	const production, staging, none = "@deployment.environment.name=production", "@deployment.environment=staging", ""
+	others := [][]span{call(-minute, 10, production), call(-minute, 100, staging), call(-minute, 900, none)}
+	for environment, want := range map[string]byte{production: 2, staging: 3, none: 4} {
+		found := findTypical(t, append([][]span{call(0, 500, environment)}, others...), 1, 0)
+		if found == nil || found.Trace[15] != want {
+			t.Errorf("for %q: %+v, want trace %d", environment, found, want)
+		}
+	}
+	if found := findTypical(t, [][]span{call(0, 500, production), call(-minute, 100, staging)}, 1, 0); found != nil {
+		t.Errorf("production is compared with staging: %+v", found)
+	}
+}
