@@ -3,6 +3,7 @@ package findings
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -277,5 +278,38 @@ func TestReturnKeepsTheEndpointsOfTheEarlierSpell(t *testing.T) {
 	}
 	if both := of("GET /a").Including(of("GET /b")); both.Where() != "all or nearly all on GET /a and GET /b" || both.ExactShares {
 		t.Error(asJSON(both))
+	}
+}
+
+// The proxy answers 200 whatever its last attempt has given, so only its attempts tell which requests are lost.
+func TestCustomersLackRequestsThatARetryHasSaved(t *testing.T) {
+	for _, hasClientSpans := range []bool{true, false} {
+		lost := 0
+		w := worldOfCustomers(t).run(30, 30, func(m, i int) *step {
+			attempts := []bool{false} // which fail
+			if m >= -5 {
+				attempts = [][]bool{{false}, {true}, {true, false}, {true, true}, {true, true, false}}[i%5]
+			}
+			if attempts[len(attempts)-1] {
+				lost++
+			}
+			edge := named("ingress", server("edge", 1)).with("component", "proxy").with("customer.id", i).answering(200)
+			for _, fails := range attempts {
+				cart := routed("/cart", server("cart", 5, query(3).failing(fails, "read only"))).passing()
+				edge.children = append(edge.children, pick(hasClientSpans, client(1, cart).with("component", "proxy"), cart))
+			}
+			return edge
+		})
+		f := w.find(true)[0]
+		listed := 0
+		for _, c := range w.worst(f) {
+			listed += int(c.Requests)
+		}
+		if listed != lost || f.Affected.Who() != "12 customers" {
+			t.Errorf("%d requests of %s are listed, but 12 customers have lost %d: %s", listed, f.Affected.Who(), lost, f.Affected.Query)
+		}
+		if math.Abs(f.Harm.Lost-float64(lost)) > 0.2*float64(lost) { // it rests on a sample
+			t.Errorf("the impact is %.0f requests, but %d are lost", f.Harm.Lost, lost)
+		}
 	}
 }

@@ -98,8 +98,8 @@ func (g *group) sharesEntries(counting []*paging.Condition) bool {
 }
 
 // timesCounted returns how often some conditions count a lost request of a group, on average. They count each attempt
-// of a proxy. They miss a request whose route is too rare for a condition, or that is outside their steps [from, to).
-// It returns 0 if the sample does not tell.
+// of a proxy, even if a later one has saved the request. They miss a request whose route is too rare for a condition, or
+// that is outside their steps [from, to). It returns 0 if the sample does not tell.
 func (g *group) timesCounted(counting []*paging.Condition, isBackground bool, from, to int) float64 {
 	var requests, counts float64
 	for _, e := range g.deepest(Errors) {
@@ -109,22 +109,29 @@ func (g *group) timesCounted(counting []*paging.Condition, isBackground bool, fr
 		}
 		first, last := g.stepsOf(e)
 		all, counted := weightIn(first, last), weightIn(max(first, from), min(last, to))
-		entries, _ := entriesOf(calls, (*span).failsEntry)
-		for _, entry := range entries {
-			if (g.fleet.backgroundShare([]*span{entry}) > 0) == isBackground {
-				requests += all
-				counts += counted * float64(g.fleet.countsIn(entry, counting))
+		lost, _ := entriesOf(calls, (*span).failsEntry)
+		for _, entry := range requestsOf(calls) {
+			if (g.fleet.backgroundShare([]*span{entry}) > 0) != isBackground {
+				continue
 			}
+			isLost := slices.Contains(lost, entry)
+			if isLost {
+				requests += all
+			}
+			counts += counted * float64(g.fleet.countsIn(entry, isLost, counting))
 		}
 	}
-	return counts / cmp.Or(requests, 1)
+	if requests == 0 {
+		return 0
+	}
+	return counts / requests
 }
 
-// countsIn returns how many spans of a lost request some conditions count.
-func (fl *fleet) countsIn(entry *span, counting []*paging.Condition) (n int) {
+// countsIn returns how many spans of a request some conditions count. Unless it is lost, those are its retried attempts.
+func (fl *fleet) countsIn(entry *span, isLost bool, counting []*paging.Condition) (n int) {
 	for s := range entry.below {
-		isLost := s.role == derived.RoleRequest && (s.wentWrong() || s.decides) // a GraphQL operation fails with its resolvers
-		if isLost && slices.ContainsFunc(counting, func(c *paging.Condition) bool { return fl.isAtEntry(s.identity, c) }) {
+		isBad := s.role == derived.RoleRequest && (s.wentWrong() || s.decides) // a GraphQL operation fails with its resolvers
+		if isBad && (isLost || s.isMadeGood) && slices.ContainsFunc(counting, func(c *paging.Condition) bool { return fl.isAtEntry(s.identity, c) }) {
 			n++
 		}
 	}

@@ -513,17 +513,29 @@ func (h *hit) query() (query string, isWhole bool) {
 	for _, calls := range h.calls {
 		for _, call := range those(calls.sampled, (*span).failsEntry) {
 			top := call.lastGoneWrong()
-			profile := h.fleet.profile(top.service)
-			condition := profile.Failed()
-			if !top.failed {
-				condition = profile.Outcome(top.outcome)
-			}
-			outer = append(outer, spansOf(h.fleet.sendersOf(top.service), "kind = "+traffic.KindName(top.sentKind)+" && "+condition))
+			outer = append(outer, h.fleet.spansEndingLike(top))
 			h.services = append(h.services, top.service.Name)
 		}
 	}
 	slices.Sort(outer)
 	return fmt.Sprintf("(%s) && (%s)", query, strings.Join(slices.Compact(outer), " || ")), isWhole
+}
+
+// spansEndingLike returns the TraceQL for the spans that have gone wrong like s. If s is an attempt below a proxy, that
+// leaves out those beside which another attempt has succeeded, unless s shows that a request may be lost even so.
+func (fl *fleet) spansEndingLike(s *span) string {
+	profile, senders, kind := fl.profile(s.service), fl.sendersOf(s.service), "kind = "+traffic.KindName(s.sentKind)
+	outcome := s.outcome
+	if s.failed {
+		outcome = derived.OutcomeFailed
+	}
+	wrong := spansOf(senders, traffic.And(kind, profile.Outcome(outcome)))
+	isGoodAttempt := func(o *span) bool { return o.operation == s.operation && !o.wentWrong() }
+	if !s.awaited || slices.ContainsFunc(s.parent.children, isGoodAttempt) {
+		return wrong
+	}
+	good := spansOf(senders, traffic.And(kind, traffic.OfOperation(s.operation), profile.Outcome(derived.OutcomeOK)))
+	return "(" + good + " !~ " + wrong + ")"
 }
 
 // lastGoneWrong returns the outermost span that has waited for s and has gone wrong, or else s.
