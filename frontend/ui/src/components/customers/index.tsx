@@ -69,6 +69,7 @@ export function Customers({ of, request, version, name, door, harmed, failures =
             {all.shortened && <Banner>Only the requests from {clockRange(all.start, all.end)} are counted. More would exceed a limit or take too long.</Banner>}
             {all.truncated && <Banner>There are too many customers to count them all in time, so any may be missing.</Banner>}
             {all.customers.length > 0 ? <Table of={all} headings={headings} door={door} harmed={harmed} /> : <p class="nothing">{whyNone(all, attribute, Boolean(harmed))}</p>}
+            {harmed && all.customers.length > 0 && <p class="nothing">The list includes requests that would have been affected anyway. The impact is an estimate without them.</p>}
             {all.omitted && (
               <p class="nothing">
                 Only the first {groupDigits(all.customers.length)} are listed. The CSV file has more.{' '}
