@@ -3,6 +3,9 @@ package findings
 import (
 	"fmt"
 	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // In each case a third of the requests go missing, and one of three pods falls silent. No span lacks its parent.
@@ -61,5 +64,27 @@ func TestIdlePodsAndHungOnes(t *testing.T) {
 				t.Errorf("a hang pages: %t", hangs)
 			}
 		})
+	}
+}
+
+// The demand has fallen long ago. One pod has no request at the start of that time, and none in the last minutes.
+func TestLullOfAThinPodInALongFallIsNoHang(t *testing.T) {
+	const from = -20
+	w := newWorld(t)
+	w.isEven = true
+	w.run(45, 96, func(m, i int) *step {
+		isLull := m >= from && m < from+5 || m >= -6
+		switch {
+		case i < 18:
+			return pick(isLull && i%3 == 0, nil, waitingFor(false, server("cart", 5).inPod("cart", i%3)))
+		case m >= from && i < 36:
+			return nil
+		}
+		return server("web", 5)
+	})
+	for _, c := range Judge(t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now}).Conditions {
+		if c.Hang != nil {
+			t.Errorf("the requests of %s hang", c.Service)
+		}
 	}
 }

@@ -46,11 +46,11 @@ func (h *hangCheck) isIdle(ctx context.Context, loss *podLoss) (bool, error) {
 }
 
 // hasOutlastedDemand reports whether the requests fell while the silent pods still worked, as before an autoscaler
-// removes them. The other pods then have fewer too, until they take over.
+// removes them, or before a thin pod has a lull by chance. The other pods then have fewer too, until they take over.
 func (h *hangCheck) hasOutlastedDemand(ctx context.Context, loss *podLoss) (bool, error) {
-	first := minutes{h.fall.From - 1, min(h.fall.From+thinMinutes, h.during.to)}
-	series, err := h.countPods(ctx, []string{loss.Service.Name}, first, 1)
-	silent := make(steps, first.to-first.from)
+	fall := minutes{h.fall.From - 1, h.during.to}
+	series, err := h.countPods(ctx, []string{loss.Service.Name}, fall, 1)
+	silent := make(steps, fall.to-fall.from)
 	rest := make(steps, len(silent))
 	for _, s := range series {
 		counts := rest
@@ -58,17 +58,19 @@ func (h *hangCheck) hasOutlastedDemand(ctx context.Context, loss *podLoss) (bool
 			counts = silent
 		}
 		if traffic.CallerOf(&s.Key) == loss.Service && typeOf(&s.Key) == Operation {
-			addCalls(counts, &s, first.from, 1)
+			addCalls(counts, &s, fall.from, 1)
 		}
 	}
 	const third = 3 // minute of the fall, whose start may be dated too early
-	if len(silent) > third+2 && silent.sum(third, third+2) > 2*leftShare*loss.silent {
-		return true, err
+	for end := third + 2; end < len(silent); end++ {
+		if silent.sum(third, end) > float64(end-third)*leftShare*loss.silent {
+			return true, err
+		}
 	}
 	from := h.index(h.fall.From)
 	requests, variance := h.usualRequests(max(from-recentMinutes, h.firstRequest()+1), from)
 	usual := loss.left + loss.rest
-	end := tally.LastPositive(silent) + 1
+	end := tally.LastPositive(silent[:min(len(silent), 1+thinMinutes)]) + 1
 	for start := range end {
 		n := float64(end - start)
 		chance := tally.ChanceSigmas * math.Sqrt(variance/max(requests, 1)*usual*n*(1+n/h.before.length()))
