@@ -29,7 +29,7 @@ type State struct {
 	// Coverage records, per stream, which portions are in live or removed blocks.
 	Coverage []Stream
 	// Undecided is what a rebuild had to guess. It is not stored, so only the result of a rebuild has it.
-	Undecided []Undecided
+	Undecided []Undecided `json:"-"`
 
 	format       header
 	forked       bool // joined from several heads in LIST mode
