@@ -183,6 +183,7 @@ func TestCallsThatMove(t *testing.T) {
 		"only an entry":       {towns: []town{in(prod.then(25, "eu", "web"))}},
 		"only a callee":       {towns: []town{in(prod.then(25, "eu", "api"))}},
 		"only a consumer":     {towns: []town{in(prod.then(25, "eu", "worker"))}},
+		"one with only links": {towns: []town{in(prod.then(25, "eu", "worker")).withLinks()}},
 		"callee dies in it":   {towns: []town{in(prod.then(25, "prod-eu").then(25, gone, "store"))}, want: "store", pages: "prod-eu"},
 		"fault at the move": {
 			towns: []town{in(prod.then(25, "production")).fails("store", 25)},
@@ -314,7 +315,10 @@ func TestPreviewOfDeadServicesIsNoMove(t *testing.T) {
 	}
 	older := beside("worker", "worker")
 	older.towns = append(older.towns, in(always("try")).at(4))
+	linked := beside("worker", "worker")
+	linked.towns[0] = linked.towns[0].withLinks()
 	tell(t, map[string]story{
+		"a consumer with only links":    linked,
 		"an entry":                      beside("web", "web"),
 		"an entry and its callee":       beside("web", "web", "api"),
 		"a callee":                      beside("store", "store"),

@@ -56,6 +56,8 @@ type town struct {
 	entries []string
 	// operation names the spans, if not their kind.
 	operation string
+	// hasLinks makes each message begin a trace, which links to the producer.
+	hasLinks bool
 	// hasMocks makes the calls to services that are gone succeed.
 	hasMocks bool
 	// perMinute is the rate of requests at each entry point, and jobEvery the minutes between runs. 0 means none.
@@ -77,6 +79,13 @@ type townTrace struct {
 	batch *testspans.Batch
 	id    [16]byte
 	at    float64
+	// sender is the span to which the trace links, or nil.
+	sender *testspans.Span
+}
+
+func (w town) withLinks() town {
+	w.hasLinks = true
+	return w
 }
 
 func (s *shop) sendTowns(towns ...town) {
@@ -139,7 +148,13 @@ func (t *townTrace) serve(service string, kind ptrace.SpanKind, parent pcommon.S
 	case "api", "feeder":
 		send := newSpan(ptrace.SpanKindProducer, own.ID, queue)
 		t.report(send)
-		t.serve("worker", ptrace.SpanKindConsumer, send.ID)
+		if t.hasLinks {
+			message := *t
+			message.id, message.sender = testspans.TraceID(t.rng.Uint64()), &send
+			message.serve("worker", ptrace.SpanKindConsumer, pcommon.SpanID{})
+		} else {
+			t.serve("worker", ptrace.SpanKindConsumer, send.ID)
+		}
 	}
 	if callee := map[string]string{"web": "api", "api": "store"}[service]; callee != "" {
 		call := newSpan(ptrace.SpanKindClient, own.ID, testspans.Attributes{"server.address": callee})
@@ -164,7 +179,12 @@ func (t *townTrace) serve(service string, kind ptrace.SpanKind, parent pcommon.S
 
 // report adds a span of an application.
 func (t *townTrace) report(span testspans.Span) {
-	if !t.onlySidecars {
-		t.batch.Join(span)
+	if t.onlySidecars {
+		return
+	}
+	if added := t.batch.Join(span); t.sender != nil {
+		link := added.Links().AppendEmpty()
+		link.SetTraceID(t.sender.Trace)
+		link.SetSpanID(t.sender.ID)
 	}
 }

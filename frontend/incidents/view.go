@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
 	"github.com/clewtrace/clew/frontend/incidents/findings"
 	"github.com/clewtrace/clew/internal/cmpbool"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -36,14 +37,14 @@ type view struct {
 	// lastCall is the end of the last step with a call, or zero if that is before the survey.
 	lastCall time.Time
 
-	source    rollups.Source
+	source    paging.Everywhere
 	temporary *lifetimes
 	previews  map[way][]findings.Period
 	sidecars  sidecars
 }
 
 // views returns one for each environment that has a service left, the busiest first.
-func (l *layout) views(source rollups.Source) (all []*view) {
+func (l *layout) views(source paging.Everywhere) (all []*view) {
 	byName := map[string]*view{}
 	for _, name := range l.all.environments() {
 		byName[name] = &view{name: name, own: map[string][]string{}, guests: map[string][]string{}, neighbours: map[string]bool{}, source: source, temporary: l.temporary}
@@ -203,6 +204,10 @@ func (v *view) IsTemporary(ctx context.Context) (bool, error) {
 
 func (v *view) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	return v.source.Rollups(frontend.AllEnvironments(ctx), id, r)
+}
+
+func (v *view) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	return v.source.SearchTraceQL(frontend.AllEnvironments(ctx), id, r)
 }
 
 // byImportance orders the names of environments: those like production first, and the spans without one last.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
+	"github.com/clewtrace/clew/frontend/incidents/conditions/paging"
 	"github.com/clewtrace/clew/frontend/incidents/findings/words"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -492,7 +493,7 @@ func expectReason(t *testing.T, found []*Finding, want string) {
 }
 
 // otherEnvironments has all environments, for a request in old.
-type otherEnvironments struct{ rollups.Source }
+type otherEnvironments struct{ paging.Everywhere }
 
 func (otherEnvironments) Includes(environment, _ string) bool       { return environment == "old" }
 func (otherEnvironments) MayTakeCalls(string) bool                  { return true }

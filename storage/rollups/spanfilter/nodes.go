@@ -135,5 +135,8 @@ func Receives() string {
 	return anyOf(ownSpan.first(matchesWord(naming.OperationWords[naming.Receives]...), naming.Operation), allOf("kind = client", not(ownSpan.has(naming.Operation))))
 }
 
+// AnyProducer returns the condition for the spans that send messages.
+func AnyProducer() string { return ownSpan.sendsMessages() }
+
 // UnnamedProducer returns the condition for the spans that send messages without naming a queue.
 func UnnamedProducer() string { return allOf(ownSpan.sendsMessages(), not(ownSpan.namesQueue(""))) }

@@ -49,8 +49,7 @@ type Request struct {
 
 // Others tells about the other environments of a tenant.
 type Others interface {
-	// Source answers for all environments.
-	rollups.Source
+	Everywhere
 	// Includes reports whether the source of the request has the spans of a service in an environment.
 	Includes(environment, service string) bool
 	// MayTakeCalls reports whether the calls of the request's environment can move to another.
