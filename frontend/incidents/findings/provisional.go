@@ -169,7 +169,7 @@ func (f *finder) addProvisional(ctx context.Context, groups []*ranked) {
 			reads++
 			f.readCalls(ctx, d, from)
 		}
-		belongsTo := func(o *Finding) bool { return d.isBlamedLike(o) || d.hasTroubleOf(o) || f.mayEndWith(d, o) }
+		belongsTo := func(o *Finding) bool { return d.isBlamedLike(o) || f.mayEndWith(d, o) }
 		if at := slices.IndexFunc(f.Findings, belongsTo); at >= 0 {
 			f.Findings[at].absorb(d.Finding)
 		} else if at := slices.IndexFunc(drafts, func(o *draft) bool { return f.areOneFault(d, o) }); at >= 0 {
@@ -231,12 +231,6 @@ func (f *finder) areOneFault(d, earlier *draft) bool {
 		return true
 	}
 	return f.newest.harmAt(earlier.condition).hits(d.calls) || f.newest.harmAt(c).hits(earlier.calls)
-}
-
-// hasTroubleOf reports whether the harmed requests of a draft without a cause have the trouble of an ongoing finding.
-func (d *draft) hasTroubleOf(o *Finding) bool {
-	bothPage := d.Until == 0 && o.Until == 0 && o.Severity != Minor
-	return d.Unexplained && bothPage && o.group.trouble().hits(d.calls)
 }
 
 // absorb gives a finding the paging conditions of another, and its severity if that is higher.
