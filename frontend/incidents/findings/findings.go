@@ -76,6 +76,8 @@ type Finding struct {
 	WhyMinor *WhyMinor `json:"whyMinor,omitempty"`
 	// Unexplained is set if requests are harmed, and no cause was found. Service is then the one that they enter.
 	Unexplained bool `json:"unexplained,omitempty"`
+	// Hung is set if most of the requests that count as failed have not finished, and so have no spans.
+	Hung bool `json:"hung,omitempty"`
 	// Service and Dependency say where the problem is. The blame is on Dependency if there is one, and Service is then
 	// its caller. If several callers wait for one callee, Service is the callee.
 	Service string `json:"service"`

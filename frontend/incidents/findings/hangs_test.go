@@ -306,7 +306,7 @@ func TestProviderThatHangsEveryCheckoutIsCritical(t *testing.T) {
 				return edge.answering(pick(hangs, 499, 200))
 			}).find(true)
 			expectPages(t, found, pick(ends, "slow", "errors")+" web pay dependency -6..")
-			if f := found[0]; f.Severity != Critical || !strings.Contains(f.Title, "/checkout) hang") {
+			if f := found[0]; f.Severity != Critical || !f.Hung || !strings.Contains(f.Title, "/checkout) hang") {
 				t.Errorf("%s: %s", f.Severity, f.Title)
 			}
 		})

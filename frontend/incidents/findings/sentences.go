@@ -31,6 +31,7 @@ func (f *Finding) Describe(now time.Time) {
 	}
 	v := words.Voice{IsPast: f.Until != 0, Statement: strconv.Quote(f.Statement)}
 	f.Title = v.Say(f.Facts.Title.first()...)
+	f.Hung = f.Hangs()
 	f.ShortDetails = nil
 	if f.Facts.IsProrated {
 		f.Details = append(f.harmSentences(), "Its figures up to the end of this time range are estimated from those of its whole time.")

@@ -85,7 +85,7 @@ export const incidentTone = (f: Finding, end = f.until): string => (end ? 'over'
 /** The name of each kind's measure, and the adjective for its affected calls. */
 export function wordsOf(f: Finding): { measure: string; word?: string } {
   switch (f.kind) {
-    case 'errors': return { measure: 'Errors', word: 'failed' };
+    case 'errors': return f.hung ? { measure: 'Share of hung requests', word: 'hung' } : { measure: 'Errors', word: 'failed' };
     case 'status': return { measure: f.statusCode ? `Status ${f.statusCode}` : 'Refusals', word: 'affected' };
     case 'silent': case 'traffic': return { measure: 'Calls' };
     case 'lag': return { measure: 'Lag' };

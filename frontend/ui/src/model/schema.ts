@@ -2203,6 +2203,8 @@ export interface components {
             /** @description `example` is an affected call that has `message` and the first cause. `normal` is a typical call from before the change. */
             example?: components["schemas"]["FindingsExample"];
             harm?: components["schemas"]["FindingsHarm"];
+            /** @description `hung` is set if most of the requests that count as failed have not finished, and so have no spans. */
+            hung?: boolean;
             /** @description `id` is the same for the same kind, service, operation and dependency. */
             id: string;
             /** @description `incident` is the same for the same blamed service or dependency. It stays when an incident spreads to more operations or callers, or changes its kind. */

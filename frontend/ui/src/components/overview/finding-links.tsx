@@ -38,7 +38,7 @@ export function callLinks(f: Finding, around: TimeRange): Link[] {
   const repeated = f.query.replace(/( && span:environment = "[^"]*")? }$/, ' && ');
   const diff = f.selection.startsWith(repeated) ? `{ ${f.selection.slice(repeated.length)}` : f.selection;
   const links = [linkTo('Compare attributes', 'attributes', { q: f.query, diff })];
-  if (f.kind === 'errors') links.push({ text: 'View errors', key: 'errors', to: subjectHref(subjectOf(f), 'errors', environmentOf(f), around) });
+  if (word === 'failed') links.push({ text: 'View errors', key: 'errors', to: subjectHref(subjectOf(f), 'errors', environmentOf(f), around) });
   return links;
 }
 

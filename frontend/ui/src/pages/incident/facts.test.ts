@@ -91,3 +91,10 @@ test('the facts of a silence give rare calls by the minute, and do not count non
   const calls = factsOf({ ...incident, finding } as Incident).filter((fact) => fact.name.startsWith('Calls'));
   assert.deepEqual(calls.map((fact) => `${fact.name} ${fact.value}`), ['Calls before 24/min', 'Calls during it 0/min']);
 });
+
+test('hung requests are no errors, and have no spans to link to', () => {
+  const finding = { ...incident.finding, kind: 'errors', measure: 'errors', hung: true, query: '{}', calls: 80, now: 0.5, harm: { lost: 40 } };
+  const facts = factsOf({ ...incident, finding } as Incident).filter((fact) => fact.isInLines);
+  assert.deepEqual(facts.map((fact) => fact.name).slice(-3), ['Share of hung requests during it', 'Calls', 'Hung requests']);
+  assert.ok(facts.every((fact) => !fact.counted));
+});

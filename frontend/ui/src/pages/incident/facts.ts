@@ -29,7 +29,7 @@ export const scopeOf = (i: Incident): Record<string, string> => ({ environment: 
 const count = (n: number): string => groupDigits(Math.round(n));
 
 /** The numbers of the impact, rounded as there. With spans, they lead to the requests that traces show. */
-function harmFacts(what: string, harm?: Harm, spans?: CountedSpans): Fact[] {
+function harmFacts(what: string, harm?: Harm, spans?: CountedSpans, failed = 'Failed'): Fact[] {
   const fact = (adjective: string, n: number, kind?: 'lost' | 'delayed'): Fact[] => {
     const name = `${adjective} ${what}`;
     const of = spans && kind && { ...spans, only: { ...spans.only, harm: kind }, what: `${name.toLowerCase()} of the incident`, about: true };
@@ -39,7 +39,7 @@ function harmFacts(what: string, harm?: Harm, spans?: CountedSpans): Fact[] {
   const { lost = 0, refused = 0, delayed = 0, waited = 0 } = harm ?? {};
   const mostFailed = 2 * refused <= lost; // the list has both kinds, so the larger number leads to it
   return [
-    ...fact('Failed', lost - refused, mostFailed ? 'lost' : undefined), ...fact('Refused or cancelled', refused, mostFailed ? undefined : 'lost'),
+    ...fact(failed, lost - refused, mostFailed ? 'lost' : undefined), ...fact('Refused or cancelled', refused, mostFailed ? undefined : 'lost'),
     ...fact('Slow', delayed, 'delayed'), ...(waited ? [{ name: `Total delay of ${what} (estimate)`, value: formatSeconds(waited) }] : []),
   ];
 }
@@ -58,8 +58,10 @@ export function factsOf(i: Incident): Fact[] {
   const time = { start: f.since, end: f.until ?? i.seen };
   const only = { incident: i.id, tenant: i.tenant };
   // A creep counts only its latest calls, and `only` one version, region or pod. The query would find more, as it would in a pause.
-  const countsAll = f.kind !== 'creep' && !f.only && !includesPause(i);
-  const harmed = (more = {}): CountedSpans | undefined => (includesPause(i) || f.estimatedFrom ? undefined : { only: { ...only, ...more }, time });
+  // Hung requests have no spans to find.
+  const countsAll = f.kind !== 'creep' && !f.only && !f.hung && !includesPause(i);
+  const harmed = (more = {}): CountedSpans | undefined => (includesPause(i) || f.estimatedFrom || f.hung ? undefined : { only: { ...only, ...more }, time });
+  const failed = f.hung ? 'Hung' : 'Failed';
   const calls = f.query && countsAll ? { n: f.calls, of: { q: f.query, what: 'calls of the incident', about: !f.until, time } } : undefined;
   return [
     ...named(f.place ? 'Measured in' : f.dependency ? 'Caller' : f.unexplained ? 'Entry service' : 'Service', isOfAllServices(f) ? '' : f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
@@ -70,8 +72,8 @@ export function factsOf(i: Incident): Fact[] {
     ...(hasBefore(f) ? [{ name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: figure(f.before), isInLines: true }] : []),
     { name: `${measure} during it`, value: figure(f.now), isInLines: true },
     ...(f.calls !== 0 ? [{ name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls, isInLines: true }] : []),
-    ...harmFacts('requests', f.harm, harmed()),
-    ...harmFacts('messages and jobs', f.harm?.background, harmed({ background: 'true' })),
+    ...harmFacts('requests', f.harm, harmed(), failed),
+    ...harmFacts('messages and jobs', f.harm?.background, harmed({ background: 'true' }), failed),
     ...named(affectedWords(f), affectedCallers(f).join(', ')).map((fact) => ({ ...fact, callers: true })),
   ];
 }
