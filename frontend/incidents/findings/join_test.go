@@ -283,6 +283,9 @@ func TestLagIsReadFromWaits(t *testing.T) {
 		"the consumer's clock goes wrong": {whyMinor: "steady_wait", root: func(m, _ int) *step {
 			return queued(consumer("worker", pick(m >= -10, 2*time.Minute, time.Second)))
 		}},
+		"a stop that is soon made good": {pages: "silent worker -19..-13", root: func(m, _ int) *step {
+			return queued(consumer("worker", pick(between(m, -19, -13), time.Duration(-13-m)*time.Minute, 0)))
+		}},
 		"a stuck consumer": {pages: "silent worker -5..", says: "Either the consumer is stuck, or its spans are lost", root: func(m, _ int) *step {
 			return pick(m >= -5, queued(), queued(consumer("worker", time.Millisecond)))
 		}},

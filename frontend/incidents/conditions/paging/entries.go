@@ -43,6 +43,8 @@ type service struct {
 	takes map[string]steps
 	// consumes and runs are set if it has consumers and jobs.
 	consumes, runs bool
+	// pauses is set once its minutes show that a consumer has stopped for a while.
+	pauses bool
 	// fails is set if any of its newest requests have failed.
 	fails bool
 }

@@ -252,6 +252,9 @@ func (j *judge) judgeService(ctx context.Context, entries []*Entry) {
 			}
 		}
 		j.keepForAbsence(e, sum)
+		if e.Type == Consumer && e.pausesAfter(e.index(j.From)) {
+			j.survey.service(e.node()).pauses = true
+		}
 	}
 }
 

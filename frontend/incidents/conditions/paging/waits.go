@@ -66,7 +66,7 @@ func (j *judge) suspectedQueues() []Key {
 	for n, sv := range j.survey.services {
 		for queue, taken := range sv.takes {
 			minutes := backlogOf(j.survey.sent[queue], taken, int(j.From-j.survey.first)/surveyStep)
-			if 60*minutes >= minShownWait {
+			if 60*minutes >= minShownWait || sv.pauses && j.survey.sent[queue] != nil {
 				backlogs[Key{Queue, n.Name, n.Namespace, queue}] = minutes
 			}
 		}
@@ -79,6 +79,18 @@ func (j *judge) suspectedQueues() []Key {
 		}
 	}
 	return keys
+}
+
+// pausesAfter reports whether a busy consumer has taken nothing for long enough to be stuck, up to some minute after
+// from. The survey misses a backlog that is worked off in the step in which it began.
+func (e *Entry) pausesAfter(from int) bool {
+	for end := max(from, 2*stuckMinutes); end <= e.running(); end++ {
+		start := end - stuckMinutes
+		if e.sum(start, end, requests) == 0 && e.sum(start-stuckMinutes, start, requests) >= minUntaken {
+			return true
+		}
+	}
+	return false
 }
 
 // backlogOf returns the minutes of messages that seem to wait, at most, from a step on. A step in which fewer messages
