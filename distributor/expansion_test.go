@@ -69,7 +69,7 @@ func hugeThrift(t *testing.T) (ofJaeger, ofZipkin []byte) {
 	p := binaryProtocol(list)
 	p.WriteListBegin(ctx, thrift.STRUCT, 2)
 	(&zipkincore.Span{TraceID: 1, ID: 1, Annotations: slices.Repeat([]*zipkincore.Annotation{{Value: "a"}}, 100_001)}).Write(ctx, p)
-	(&zipkincore.Span{TraceID: 1, ID: 2, Name: "good"}).Write(ctx, p)
+	(&zipkincore.Span{TraceID: 1, ID: 2, Name: "good", Timestamp: new(int64(5))}).Write(ctx, p)
 	return buf.Bytes(), list.Bytes()
 }
 
@@ -78,7 +78,7 @@ func TestExpansionOverHTTP(t *testing.T) {
 	const ids = `"traceId":"01010101010101010101010101010101","spanId":"0101010101010101"`
 	const good = `{` + ids + `,"name":"good","attributes":[{"key":"a]\"},","value":{"stringValue":"\\"}}]}`
 	const goodResource = `{"scopeSpans":[{"spans":[` + good + `]}]}`
-	const goodZipkin = `{"traceId":"1","id":"2","name":"good"}`
+	const goodZipkin = `{"traceId":"1","id":"2","name":"good","timestamp":5}`
 	const tooMany = "1 too_many_parts"
 	const typeThrift = "application/x-thrift"
 	many := listOf("{}", 2_000_000)
@@ -88,6 +88,7 @@ func TestExpansionOverHTTP(t *testing.T) {
 		tags = append(tags, fmt.Sprintf(`"%d":""`, i))
 	}
 	ofJaeger, ofZipkin := hugeThrift(t)
+	zipkinTimestamp := []byte{6<<3 | 1, 5, 0, 0, 0, 0, 0, 0, 0}
 	failure := slices.Concat(wireField(9, someTraceID), wireField(3, []byte("ERROR")))
 	for name, c := range map[string]struct{ path, kind, body, told string }{
 		"protobuf":        {"/v1/traces", typeProto, string(hugeOTLP()), tooMany},
@@ -101,7 +102,7 @@ func TestExpansionOverHTTP(t *testing.T) {
 		"Jaeger":          {"/api/traces", typeThrift, string(ofJaeger), tooMany},
 		"Zipkin":          {"/api/v2/spans", typeJSON, `[{"traceId":"1","id":"1","tags":{` + strings.Join(tags, ",") + `}},` + goodZipkin + `]`, tooMany},
 		"Zipkin tags":     {"/api/v2/spans", typeJSON, `[{"traceId":"1","id":"1","tags":{` + strings.Join(tags[:50_000], ",") + `}},` + goodZipkin + `]`, tooMany},
-		"Zipkin protobuf": {"/api/v2/spans", typeProto, string(wireField(1, wireField(1, someTraceID), emptyFields(10, 2_000_000))) + string(wireField(1, wireField(1, someTraceID), wireField(3, someSpanID), wireField(5, []byte("good")))), tooMany},
+		"Zipkin protobuf": {"/api/v2/spans", typeProto, string(wireField(1, wireField(1, someTraceID), emptyFields(10, 2_000_000))) + string(wireField(1, wireField(1, someTraceID), wireField(3, someSpanID), wireField(5, []byte("good")), zipkinTimestamp)), tooMany},
 		"Zipkin thrift":   {"/api/v1/spans", typeThrift, string(ofZipkin), tooMany},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -159,7 +160,7 @@ func TestTranslationBeyondTheBudgetIsNotRetried(t *testing.T) {
 	d := newDistributor(t, new(recorder), false)
 	d.cfg.MaxInFlightBytes = 1 << 20
 	w := httptest.NewRecorder()
-	d.NewZipkinHandler().ServeHTTP(w, httptest.NewRequest("POST", "/api/v2/spans", strings.NewReader(listOf(`{"traceId":"1","id":"1"}`, 20_000))))
+	d.NewZipkinHandler().ServeHTTP(w, httptest.NewRequest("POST", "/api/v2/spans", strings.NewReader(listOf(`{"traceId":"1","id":"1","timestamp":5}`, 25_000))))
 	if w.Code != http.StatusRequestEntityTooLarge {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}

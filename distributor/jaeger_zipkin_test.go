@@ -76,7 +76,7 @@ func TestForeignHTTP(t *testing.T) {
 		"Zipkin v1 at v2":       {path: "/api/v2/spans", body: strings.Replace("["+span+"]", "}", `,"binaryAnnotations":[{"key":"k","value":"v"}]}`, 1), code: 202, spans: 1},
 		"Zipkin, nothing":       {path: "/api/v2/spans", body: "[]", code: 202},
 		"Zipkin, odd":           {path: "/api/v2/spans", body: `[{"traceId":"x"}]`, code: 400, want: "read Zipkin spans in JSON"},
-		"Zipkin, no trace IDs":  {path: "/api/v2/spans", body: `[{"traceId":"0","id":"1"}]`, code: 400, want: "1 invalid_trace_id"},
+		"Zipkin, no trace IDs":  {path: "/api/v2/spans", body: `[{"traceId":"0","id":"1","timestamp":5}]`, code: 400, want: "1 invalid_trace_id"},
 		"Zipkin, other type":    {path: "/api/v2/spans", kind: "text/plain", body: "[]", code: 415, want: "supported: [application/json, application/x-protobuf]"},
 		"no tenant":             {path: "/api/v2/spans", tenant: "-", body: "[" + span + "]", code: 401, want: "no org id"},
 		"refused for now":       {path: "/api/v2/spans", body: "[" + span + "]", err: &portion.Refusal{Reason: "live_bytes", RetryAfter: 2 * time.Second}, code: 429, retry: "2", want: "live_bytes"},

@@ -36,6 +36,11 @@ func (d *Distributor) receive(r *http.Request, of *signal, t translation) (Outco
 	}
 	out, err := d.push(r.Context(), id, req, mem)
 	d.buffers.Put(buf) // deliberately skipped after a panic
+	if err == nil && len(req.Unread.Records) > 0 {
+		var records Outcome
+		records, err = d.Push(r.Context(), id.Logs(), req.Unread.Records)
+		out.Spans, out.Dropped = out.Spans+records.Spans, addCounts(out.Dropped, records.Dropped)
+	}
 	if err == nil {
 		d.reportTranslation(id, &req, &out)
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/apache/thrift/lib/go/thrift"
 	"github.com/jaegertracing/jaeger-idl/thrift-gen/agent"
@@ -88,6 +89,33 @@ func TestFormats(t *testing.T) {
 				t.Errorf("sampling: %d %s", code, body)
 			}
 		})
+	})
+}
+
+// TestUndatedZipkinSpans sends late tags and a span without a timestamp, and retries them in requests with other spans.
+func TestUndatedZipkinSpans(t *testing.T) {
+	c := testConfig(t)
+	c.SelfTracing.Enabled = false
+	runFor(t, c, func(addr map[string]string) {
+		const (
+			shop    = `{"traceId":"1","localEndpoint":{"serviceName":"shop"},`
+			late    = shop + `"id":"1","tags":{"coupon":"late-tag"}}`
+			undated = shop + `"id":"2","parentId":"1","name":"undated-call","kind":"CLIENT","duration":7}`
+		)
+		whole := fmt.Sprintf(shop+`"id":"1","name":"get","kind":"SERVER","timestamp":%d,"duration":900}`, time.Now().Add(-2*time.Hour).UnixMicro())
+		for _, spans := range []string{whole + "," + undated, late, undated, late + "," + undated} {
+			code, answer := send(t, "POST", "http://"+addr["ports.zipkin"]+"/api/v2/spans", "["+spans+"]", "Content-Type", "application/json")
+			if code != 202 || !strings.Contains(answer, "no_timestamp") {
+				t.Errorf("%s: %d %s", spans, code, answer)
+			}
+		}
+		_, body := fetch(t, "http://"+addr["ports.zipkin"]+"/api/v2/trace/1")
+		if strings.Count(body, `"traceId"`) != 1 || !strings.Contains(body, "late-tag") || !strings.Contains(body, "undated-call") {
+			t.Errorf("want one span that shows the two others: %s", body)
+		}
+		if n := spansOfLastDays(t, addr); n != 1 {
+			t.Errorf("%d spans count, want 1", n)
+		}
 	})
 }
 

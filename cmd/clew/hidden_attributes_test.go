@@ -55,7 +55,8 @@ func TestHiddenAttributesOfSpans(t *testing.T) {
 			t.Fatalf("%d %s", code, body)
 		}
 		zipkin := fmt.Sprintf(`[{"traceId":%q,"id":"0303030303030303","name":"old","timestamp":%d,"duration":1,"localEndpoint":{"serviceName":"till"},
-			"tags":{"card number":"hunter2","password":"hunter2","user.mail":"hunter2","plan":"harmless"}}]`, loggedTrace, c.at/1e3)
+			"tags":{"card number":"hunter2","password":"hunter2","user.mail":"hunter2","plan":"harmless"}},
+			{"traceId":%[1]q,"id":"0404040404040404","tags":{"card number":"hunter2","password":"hunter2","user.mail":"hunter2"}}]`, loggedTrace, c.at/1e3)
 		code, body := send(t, http.MethodPost, "http://"+c.addr["ports.zipkin"]+"/api/v2/spans", zipkin, "X-Scope-OrgID", "a", "Content-Type", "application/json")
 		if code != http.StatusAccepted {
 			t.Fatalf("%d %s", code, body)
@@ -64,7 +65,7 @@ func TestHiddenAttributesOfSpans(t *testing.T) {
 		if code != http.StatusAccepted {
 			t.Fatalf("%d %s", code, body)
 		}
-		c.expect("a", "", "ports.tempo", "/api/traces/"+loggedTrace, http.StatusOK, map[string]int{"hunter2": 0, "harmless": 9, `mail"`: 9})
+		c.expect("a", "", "ports.tempo", "/api/traces/"+loggedTrace, http.StatusOK, map[string]int{"hunter2": 0, "harmless": 9, `mail"`: 10})
 		testwait.Until(t, "all pushes are forwarded", func() bool { return strings.Count(forwarded.String(), "harmless") == 9 })
 		if strings.Contains(forwarded.String(), "hunter2") {
 			t.Errorf("forwarded %q", forwarded.String())

@@ -101,9 +101,8 @@ func fromZipkin(spans []*zipkin.SpanModel, report *lenient.Report) (ptrace.Trace
 	for _, rs := range out.ResourceSpans().All() {
 		rs.Resource().Attributes().RemoveIf(func(_ string, v pcommon.Value) bool { return v.Str() == noService })
 	}
-	dateSpans(out)
 	sortTags(out)
-	return out, nil
+	return out, dateSpans(out, report)
 }
 
 // sortTags orders attributes by their keys. The translator takes them from maps, so equal resources would differ, and

@@ -23,7 +23,7 @@ var ZipkinThrift = translator("Zipkin v1 spans in thrift", func(req []byte, repo
 	if err != nil {
 		return ptrace.Traces{}, err
 	}
-	return translateV1(zipkinv1.NewThriftTracesUnmarshaler(), req)
+	return translateV1(zipkinv1.NewThriftTracesUnmarshaler(), req, report)
 })
 
 var (
@@ -37,11 +37,11 @@ func decodeV1(list []byte, report *lenient.Report) (ptrace.Traces, error) {
 	if err != nil {
 		return ptrace.Traces{}, err
 	}
-	return translateV1(zipkinv1.NewJSONTracesUnmarshaler(false), list)
+	return translateV1(zipkinv1.NewJSONTracesUnmarshaler(false), list, report)
 }
 
 // translateV1 translates spans, and then sets the kinds and times that the translator leaves unset.
-func translateV1(u ptrace.Unmarshaler, req []byte) (ptrace.Traces, error) {
+func translateV1(u ptrace.Unmarshaler, req []byte, report *lenient.Report) (ptrace.Traces, error) {
 	td, err := u.UnmarshalTraces(req)
 	if err != nil {
 		return td, err
@@ -56,8 +56,7 @@ func translateV1(u ptrace.Unmarshaler, req []byte) (ptrace.Traces, error) {
 			s.SetEndTimestamp(0)
 		}
 	})
-	dateSpans(td)
-	return td, nil
+	return td, dateSpans(td, report)
 }
 
 // statusV1 returns a status code as the number that the v1 translator wants.
