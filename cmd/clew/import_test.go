@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
+
 	it "github.com/clewtrace/clew/internal/transfer/importer/importertest"
 	"github.com/clewtrace/clew/internal/transfer/importer/tempo/tempotest"
 	"github.com/clewtrace/clew/storage/backend/s3"
@@ -129,6 +131,47 @@ func TestImportFromJaegerNeedsEnd(t *testing.T) {
 	})
 }
 
+// TestImportFilesOfReceivedSpans imports what Jaeger and Zipkin make of spans that Clew has in a block and in its WAL.
+func TestImportFilesOfReceivedSpans(t *testing.T) {
+	c := testConfig(t)
+	c.SelfTracing.Enabled = false
+	at := time.Now().Add(-2 * time.Hour).Truncate(time.Second)
+	runFor(t, c, func(addr map[string]string) {
+		push := func(id uint64) {
+			fine, whole := it.Span(id, 1, at.Add(700*time.Nanosecond)), it.Span(id, 2, at)
+			whole.Kind = tracepb.Span_SPAN_KIND_INTERNAL
+			sent := it.Request("shop", fine, whole)
+			if code, body := send(t, "POST", "http://"+addr["ports.otlp_http"]+"/v1/traces", string(sent), "Content-Type", "application/x-protobuf"); code != http.StatusOK {
+				t.Fatalf("push: %d %s", code, body)
+			}
+		}
+		push(1)
+		if code, body := send(t, "POST", "http://"+addr["ports.tempo"]+"/flush", ""); code/100 != 2 {
+			t.Fatalf("flush: %d %s", code, body)
+		}
+		push(2)
+	})
+	var jaeger, zipkin string
+	for id := 1; id <= 2; id++ {
+		jaeger += fmt.Sprintf(`{"traceID":"%d","processes":{"p":{"serviceName":"shop"}},"spans":[
+			{"traceID":"%[1]d","spanID":"1","operationName":"work","processID":"p","startTime":%d,"duration":1000}]}`, id, at.UnixMicro())
+		zipkin += zipkinSpan(id, 1, at.Add(time.Microsecond)) + zipkinSpan(id, 2, at) + zipkinSpan(id, 3, at)
+	}
+	mustImport(t, "2 spans: Clew has them already", "files", file(t, jaeger), "--data-dir", c.DataDir)
+	mustImport(t, "Imported   2 spans", "files", file(t, zipkin), "--data-dir", c.DataDir)
+	runFor(t, c, func(addr map[string]string) {
+		if n := spansOfLastDays(t, addr); n != 6 {
+			t.Errorf("%d spans count, want the 4 that were received and 2 others", n)
+		}
+	})
+}
+
+// zipkinSpan returns a line of Zipkin's JSON.
+func zipkinSpan(traceID, spanID int, start time.Time) string {
+	return fmt.Sprintf(`{"traceId":"%d","id":"%d","name":"work","timestamp":%d,"duration":1000,"localEndpoint":{"serviceName":"shop"}}`+"\n",
+		traceID, spanID, start.UnixMicro())
+}
+
 func TestImportsShowProgress(t *testing.T) {
 	shows := func(want, dataDir string, args ...string) {
 		t.Helper()
@@ -168,6 +211,10 @@ func TestImportIntoRunningBucket(t *testing.T) {
 		if code, body := fetch(t, fmt.Sprintf("http://%s/api/traces/%x", addr["ports.tempo"], it.TraceID(10))); code != http.StatusOK {
 			t.Errorf("a trace of ten days ago: %d %s", code, body)
 		}
+		// An ingester may have the newer span, and only its own machine can tell.
+		rounded := file(t, zipkinSpan(98, 1, time.Now().Add(-time.Hour))+zipkinSpan(99, 1, time.Now().Add(-time.Minute)))
+		mustImport(t, "1 span: too recent", "files", rounded, "--config", settings)
+		mustImport(t, "Imported   2 spans", "files", rounded, "--config", settings, "--data-dir", c.DataDir)
 	})
 
 	tempo := it.Must(s3.Open(server.Config(), "tempo", nil))

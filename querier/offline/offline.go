@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -29,6 +30,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Options configure a Reader.
@@ -93,6 +95,23 @@ func (r *Reader) DeletedSince(ctx context.Context) (bool, error) {
 	}
 	s, err := manifests.Read(ctx, r.Tenant, 0)
 	return err == nil && s.LastTombstone > r.Manifest.LastTombstone, err
+}
+
+// LookUp calls yield for those of some traces that exist. It skips the blocks without spans in a time range. yield must
+// not keep the trace.
+func (r *Reader) LookUp(ctx context.Context, ids []trace.ID, within storage.TimeRange, yield func(*trace.Trace)) error {
+	return r.run(ctx, func(ctx context.Context, s *view.Set) error {
+		traces, err := s.LookUp(ctx, ids, within, memory.Of(ctx))
+		if err := checked(s, err); err != nil {
+			return err
+		}
+		for _, t := range traces {
+			if t != nil {
+				yield(t)
+			}
+		}
+		return nil
+	})
 }
 
 func (r *Reader) chooseTenant(ctx context.Context, manifests *manifest.Manifests, name string) (tenant.ID, error) {

@@ -75,6 +75,8 @@ type Options struct {
 	Range Range // the start times that the user has asked for
 	// RecentFrom, unless it is zero, is the time from which spans would change alerts or remote write.
 	RecentFrom time.Time
+	// Exclude returns further spans of TracesData to leave out, by their index. It may be nil.
+	Exclude func(ctx context.Context, otlp []byte) (map[int]Reason, error)
 
 	MemoryBytes int64         // for spans that are not in a block yet
 	Checkpoint  time.Duration // time between two commits of what was read
@@ -99,6 +101,7 @@ const (
 	Thinned
 	ImportedBefore
 	Deleted
+	Received
 	Reasons // their number
 )
 

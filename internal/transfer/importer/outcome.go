@@ -28,7 +28,7 @@ func (o *Outcome) Add(j *Job, r *Result) {
 	for why := range Reasons {
 		o.leftOut[why] = o.leftOut[why] || r.LeftOut[why] > 0 || j.Plan.Skipped[why] > 0
 	}
-	o.stored = o.stored || r.Imported > 0 || o.leftOut[ImportedBefore]
+	o.stored = o.stored || r.Imported > 0 || o.leftOut[ImportedBefore] || o.leftOut[Received]
 	if old := r.LeftOutTimes[PastRetention]; !old.Empty() {
 		o.age = max(o.age, time.Duration(j.filter.now-old.From))
 	}

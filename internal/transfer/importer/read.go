@@ -193,7 +193,7 @@ func (r *unitReader) add(otlp []byte) error {
 	if err := j.filter.refresh(r.ctx); err != nil {
 		return err
 	}
-	hours, err := r.assignHours()
+	hours, err := r.assignHours(otlp)
 	if err != nil {
 		return err
 	}
@@ -285,11 +285,17 @@ func EachSpan(otlp []byte, yield func(resourceSpans, span []byte)) {
 
 // assignHours sets r.groups for each span: 0 if it is left out, and otherwise 1 + the index of its hour in
 // the result.
-func (r *unitReader) assignHours() (hours []uint64, err error) {
+func (r *unitReader) assignHours(otlp []byte) (hours []uint64, err error) {
 	f := r.j.filter
 	deleted, err := f.deleted.Has(r.ctx, r.ids)
 	if err != nil {
 		return nil, err
+	}
+	var further map[int]Reason
+	if exclude := r.j.o.Exclude; exclude != nil {
+		if further, err = exclude(r.ctx, otlp); err != nil {
+			return nil, err
+		}
 	}
 	r.groups = r.groups[:0]
 	groupOf, group := map[uint64]int{}, 0
@@ -307,7 +313,13 @@ func (r *unitReader) assignHours() (hours []uint64, err error) {
 		if !excluded && deleted != nil && deleted.Has(i) {
 			why, excluded = Deleted, true
 		}
+		if !excluded {
+			why, excluded = further[i]
+		}
 		for _, t := range r.tasks {
+			if why == Recent && f.wanted.has(start) { // the journal would take the span for imported
+				t.failed = true
+			}
 			if !excluded || why == ImportedBefore {
 				t.spans++
 			}

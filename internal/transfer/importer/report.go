@@ -21,6 +21,7 @@ var reasonTexts = [Reasons]string{
 	Thinned:        "in a time that was already downsampled",
 	ImportedBefore: "imported before",
 	Deleted:        "in deleted traces",
+	Received:       "Clew has them already",
 }
 
 // String returns the words for a reason in reports.

@@ -81,7 +81,8 @@ func (o *importFlags) prepare(cmd *cobra.Command) (r *runner.Runner, c *config.C
 	r.Deployment = runner.Deployment{
 		Storage: c.Storage, DataDir: c.DataDir, IngesterDir: c.IngesterDir(),
 		Multitenancy: c.Multitenancy, InRing: c.Ring.Enabled, Limits: c.Limits, Compactor: c.Compactor,
-		Watchers: importer.Watchers{RemoteWrite: c.RemoteWrite.File != "", MaxLateness: c.RemoteWrite.MaxLateness, Alerts: c.Ruler.Path != "" || len(c.Ruler.Alertmanager.URLs) > 0},
+		MaxBlockAge: max(c.Ingester.Block.MaxAge, c.Ingester.Block.MaxSmallAge),
+		Watchers:    importer.Watchers{RemoteWrite: c.RemoteWrite.File != "", MaxLateness: c.RemoteWrite.MaxLateness, Alerts: c.Ruler.Path != "" || len(c.Ruler.Alertmanager.URLs) > 0},
 	}
 	// An empty value usually comes from a shell variable that is not set.
 	cmd.Flags().Visit(func(f *pflag.Flag) {

@@ -10,12 +10,14 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"time"
 
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/internal/transfer/importer"
+	"github.com/clewtrace/clew/internal/transfer/importer/received"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -32,6 +34,8 @@ type Deployment struct {
 	Compactor            compactor.Config
 	// Watchers are those of the configuration. The Runner adds each tenant's stored rules.
 	Watchers importer.Watchers
+	// MaxBlockAge is how long an ingester waits before it builds a block of a span.
+	MaxBlockAge time.Duration
 }
 
 // Runner is one run of an import. The caller sets the exported fields, and calls Tempo, Jaeger or Files.
@@ -78,6 +82,8 @@ type source struct {
 	note string // what the import may miss; may be empty
 	// altersSpans is set if the source returns spans differently from how they were sent.
 	altersSpans bool
+	// mayBeRounded is set if only the spans show whether a format has altered them.
+	mayBeRounded bool
 	// list returns the units for some times, and a summary of them.
 	list func(wanted importer.Range) (units []importer.Unit, summary string, err error)
 }
@@ -89,12 +95,30 @@ func (r *Runner) mayHaveReceived(job *importer.Job) bool {
 	return job.Plan.HasIngested || r.Storage.Shared() || !errors.Is(err, fs.ErrNotExist)
 }
 
+// flushTime is how long an ingester may take to build and commit a block.
+const flushTime = 5 * time.Minute
+
+// finder returns what recognizes the spans that Clew has received.
+func (r *Runner) finder(o *importer.Options) *received.Finder {
+	f := &received.Finder{Import: o, Limits: r.Limits, WAL: path.Join(r.IngesterDir, "log")}
+	_, err := os.Stat(f.WAL)
+	if hasOtherWALs := r.InRing || r.Storage.Shared() && err != nil; hasOtherWALs && !r.IncludeRecent {
+		f.UnseenFrom = r.Now.Add(-r.MaxBlockAge - flushTime)
+	}
+	return f
+}
+
 // into imports a source into a tenant.
 func (r *Runner) into(ctx context.Context, id tenant.ID, from source) error {
 	p := &importer.Printer{Out: r.Out, Progress: r.ErrOut, Unit: from.unit}
 	o, err := r.options(ctx, id, p)
 	if err != nil {
 		return err
+	}
+	if from.mayBeRounded {
+		f := r.finder(&o)
+		defer f.Close()
+		o.Exclude = f.Find
 	}
 	job, err := importer.New(ctx, o)
 	if err != nil {

@@ -119,7 +119,8 @@ func (r *Runner) Files(ctx context.Context, paths []string, stdin io.Reader) err
 		return fmt.Errorf("there are no files in %s", strings.Join(paths, ", "))
 	}
 	list := func(importer.Range) ([]importer.Unit, string, error) { return files.Units, filesSummary(files), nil }
-	return r.run(ctx, func() error { return r.into(ctx, id, source{name: "files", unit: "file", list: list}) })
+	from := source{name: "files", unit: "file", mayBeRounded: true, list: list}
+	return r.run(ctx, func() error { return r.into(ctx, id, from) })
 }
 
 func filesSummary(files *spanfile.Files) string {
