@@ -83,8 +83,8 @@ func (c *Config) Check() (out []*setting.Violation) {
 		// Ignoring it would change what retention rules select, and so could delete traces.
 		out = append(out, &setting.Violation{Key: "block_format", Problem: fmt.Sprintf("is %d, and this release writes no format before %d. "+
 			"In format %[2]d, retention rules on what Clew derives, such as span:operation or span:outcome, can select other traces: "+
-			"check those rules, then remove the key. In a cluster, remove it while all processes still run %s",
-			c.BlockFormat, versions.Oldest.Block, versions.OldestRelease)})
+			"check those rules, then remove the key. In a cluster, remove it from all processes before you upgrade any",
+			c.BlockFormat, versions.Oldest.Block)})
 	}
 	return out
 }
