@@ -114,6 +114,19 @@ func TestThinningLosesBlockTakenAlong(t *testing.T) {
 	})
 }
 
+// rebuiltWith adds some blocks of a rival to a backup without a manifest, and returns a lab on the rebuilt store.
+func (l *rulesLab) rebuiltWith(left backup, rival *rulesLab, outputs ...*manifest.Entry) *rulesLab {
+	for key, data := range rival.backup() {
+		if slices.ContainsFunc(outputs, func(e *manifest.Entry) bool { return strings.Contains(key, "/blocks/"+e.ID.String()) }) {
+			left[key] = data
+		}
+	}
+	store := new(backendtest.Memory)
+	left.unpack(l.t, store)
+	rebuild(l.t, store)
+	return l.on(store)
+}
+
 // TestRebuildAfterRivalDied leaves the first outputs of a newer job beside those of the committed one.
 func TestRebuildAfterRivalDied(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
@@ -130,13 +143,7 @@ func TestRebuildAfterRivalDied(t *testing.T) {
 		kept, estimate := l.spansOf(ids...), totalOf(l.metrics(t.Context(), thinned, byRows, day))
 		left := l.backup().withoutManifest()
 		for _, e := range rival.blocks(thinned) {
-			output := rival.backup()
-			maps.DeleteFunc(output, func(key string, _ []byte) bool { return !strings.Contains(key, "/blocks/"+e.ID.String()) })
-			maps.Copy(left, output)
-			store := new(backendtest.Memory)
-			left.unpack(t, store)
-			rebuild(t, store)
-			rebuilt := l.on(store)
+			rebuilt := l.rebuiltWith(left, rival, e)
 			if got := rebuilt.spansOf(ids...); !slices.Equal(got, kept) {
 				t.Fatalf("the traces have %v spans, want %v", got, kept)
 			}
@@ -171,18 +178,8 @@ func TestRebuildAfterWinnerWasMerged(t *testing.T) {
 		if doubts := undecidedIn(t, left); len(doubts) > 0 {
 			t.Errorf("without a rival: %v", doubts)
 		}
-		for _, e := range rival.blocks(thinned) {
-			if e.Thinning == nil {
-				continue
-			}
-			output := rival.backup()
-			maps.DeleteFunc(output, func(key string, _ []byte) bool { return !strings.Contains(key, "/blocks/"+e.ID.String()) })
-			maps.Copy(left, output)
-		}
-		store := new(backendtest.Memory)
-		left.unpack(t, store)
-		rebuild(t, store)
-		l.on(store).checkAllRollups(l.all())
+		outputs := slices.DeleteFunc(slices.Clone(rival.blocks(thinned)), func(e *manifest.Entry) bool { return e.Thinning == nil })
+		l.rebuiltWith(left, rival, outputs...).checkAllRollups(l.all())
 	})
 }
 
