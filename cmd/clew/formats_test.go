@@ -92,7 +92,7 @@ func TestFormats(t *testing.T) {
 	})
 }
 
-// TestUndatedZipkinSpans sends late tags and a span without a timestamp, and retries them in requests with other spans.
+// TestUndatedZipkinSpans sends a span without a timestamp and late tags, and retries both.
 func TestUndatedZipkinSpans(t *testing.T) {
 	c := testConfig(t)
 	c.SelfTracing.Enabled = false
@@ -103,18 +103,18 @@ func TestUndatedZipkinSpans(t *testing.T) {
 			undated = shop + `"id":"2","parentId":"1","name":"undated-call","kind":"CLIENT","duration":7}`
 		)
 		whole := fmt.Sprintf(shop+`"id":"1","name":"get","kind":"SERVER","timestamp":%d,"duration":900}`, time.Now().Add(-2*time.Hour).UnixMicro())
-		for _, spans := range []string{whole + "," + undated, late, undated, late + "," + undated} {
+		for _, spans := range []string{whole + "," + undated, late, whole + "," + undated, late} {
 			code, answer := send(t, "POST", "http://"+addr["ports.zipkin"]+"/api/v2/spans", "["+spans+"]", "Content-Type", "application/json")
-			if code != 202 || !strings.Contains(answer, "no_timestamp") {
+			if code != 202 || strings.Contains(answer, "no_timestamp") != (spans == late) {
 				t.Errorf("%s: %d %s", spans, code, answer)
 			}
 		}
 		_, body := fetch(t, "http://"+addr["ports.zipkin"]+"/api/v2/trace/1")
-		if strings.Count(body, `"traceId"`) != 1 || !strings.Contains(body, "late-tag") || !strings.Contains(body, "undated-call") {
-			t.Errorf("want one span that shows the two others: %s", body)
+		if strings.Count(body, `"traceId"`) != 2 || !strings.Contains(body, "late-tag") || !strings.Contains(body, "undated-call") {
+			t.Errorf("want two spans and the late tag: %s", body)
 		}
-		if n := spansOfLastDays(t, addr); n != 1 {
-			t.Errorf("%d spans count, want 1", n)
+		if n := spansOfLastDays(t, addr); n != 2 {
+			t.Errorf("%d spans count, want 2", n)
 		}
 	})
 }

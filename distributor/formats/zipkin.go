@@ -102,7 +102,9 @@ func fromZipkin(spans []*zipkin.SpanModel, report *lenient.Report) (ptrace.Trace
 		rs.Resource().Attributes().RemoveIf(func(_ string, v pcommon.Value) bool { return v.Str() == noService })
 	}
 	sortTags(out)
-	return out, dateSpans(out, report)
+	err := takeLateParts(out, report)
+	dateSpans(out)
+	return out, err
 }
 
 // sortTags orders attributes by their keys. The translator takes them from maps, so equal resources would differ, and

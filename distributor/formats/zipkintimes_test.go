@@ -3,69 +3,40 @@ package formats
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"testing"
-
-	"go.opentelemetry.io/collector/pdata/plog"
-
-	"github.com/clewtrace/clew/distributor/lenient"
-	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
-// A retry is a copy only if its start depends neither on the arrival nor on other spans.
-func TestUndatedSpans(t *testing.T) {
-	const dated = `{"traceId":"1","id":"1","name":"root","timestamp":100,"duration":900}`
+// A retry is a copy only if the start does not depend on the arrival.
+func TestUndatedSpansTakeTimesOfTheirRequest(t *testing.T) {
+	const spans = `[
+		{"traceId":"1","id":"1","name":"root","duration":900},
+		{"traceId":"1","id":"2","name":"first","parentId":"1","timestamp":100,"duration":10},
+		{"traceId":"1","id":"3","name":"second","parentId":"1","timestamp":200,"duration":50},
+		{"traceId":"1","id":"4","name":"child","parentId":"3","duration":7},
+		{"traceId":"1","id":"5","name":"orphan","parentId":"f","duration":7},
+		{"traceId":"2","id":"6","name":"annotated in 2100","duration":7,"annotations":[{"timestamp":4102444800000000,"value":"a"}]},
+		{"traceId":"2","id":"7","name":"its child","parentId":"6","duration":7}%s]`
+	want := [][2]uint64{{100, 900}, {100, 10}, {200, 50}, {200, 7}, {100, 7}, {4102444800000000, 7}, {4102444800000000, 7}}
 	shortID := regexp.MustCompile(`d":"(.)"`) // API v1 wants all digits
-	for name, c := range map[string]struct {
-		sent           string
-		spans, records []string
-	}{
-		"late tags": {
-			sent:    `{"traceId":"1","id":"1","localEndpoint":{"serviceName":"a"},"tags":{"b":"1","error":"no stock","a":"2"}}`,
-			records: []string{`a 01 0 Error "Zipkin span without a timestamp" map[a:2 b:1 error:no stock]`},
-		},
-		"late tags in v1": {
-			sent:    `{"traceId":"1","id":"1","binaryAnnotations":[{"key":"b","value":"1","endpoint":{"serviceName":"a"}}]}`,
-			records: []string{`a 01 0 Unspecified "Zipkin span without a timestamp" map[b:1]`},
-		},
-		"late annotation": {
-			sent: `{"traceId":"1","id":"1","localEndpoint":{"serviceName":"a"},"tags":{"b":"1"},"annotations":[{"timestamp":7,"value":"brave.flush"}]}`,
-			records: []string{`a 01 7000 Unspecified "Zipkin span without a timestamp" map[b:1]`,
-				`a 01 7000 Unspecified "brave.flush" map[]`},
-		},
-		"beside its parent": {
-			sent:  dated + `,{"traceId":"1","id":"2","parentId":"1","name":"get","kind":"CLIENT","duration":7,"localEndpoint":{"serviceName":"a"}}`,
-			spans: []string{"root 100000 1000000"},
-			records: []string{`a 02 0 Unspecified "Zipkin span without a timestamp" ` +
-				`map[zipkin.duration_us:7 zipkin.kind:Client zipkin.name:get zipkin.parent_id:0000000000000001]`},
-		},
-		"beside its span": {
-			sent:  dated + `,{"traceId":"1","id":"1","name":"root"}`,
-			spans: []string{"root 100000 100000", "root 100000 1000000"},
-		},
-		"annotated": {
-			sent:  `{"traceId":"1","id":"1","name":"get","duration":7,"annotations":[{"timestamp":9,"value":"b"},{"timestamp":8,"value":"a"}]}`,
-			spans: []string{"get 8000 15000"},
-		},
+	for api, last := range map[string]string{
+		"v2": "",
+		"v1": `,{"traceId":"3","id":"8","timestamp":1,"binaryAnnotations":[{"key":"a","value":"b"}]}`,
 	} {
-		var report lenient.Report
-		var spans, records []string
-		req := shortID.ReplaceAllString("["+c.sent+"]", `d":"000000000000000$1"`)
-		for _, s := range spansOf(t, must(ZipkinJSON([]byte(req), &report))) {
-			spans = append(spans, fmt.Sprintf("%s %d %d", s.Name(), s.StartTimestamp(), s.EndTimestamp()))
-		}
-		for _, source := range must(new(plog.ProtoUnmarshaler).UnmarshalLogs(report.Records)).ResourceLogs().All() {
-			for _, r := range source.ScopeLogs().At(0).LogRecords().All() {
-				records = append(records, fmt.Sprintf("%v %s %d %s %q %v", source.Resource().Attributes().AsRaw()["service.name"],
-					r.SpanID().String()[14:], r.Timestamp(), r.SeverityNumber(), r.Body().Str(), r.Attributes().AsRaw()))
+		got := readAll(t, ZipkinJSON, shortID.ReplaceAll(fmt.Appendf(nil, spans, last), []byte(`d":"000000000000000$1"`)))
+		for i, w := range want {
+			s := got[i]
+			if uint64(s.StartTimestamp()) != 1000*w[0] {
+				t.Errorf("%s: %q starts at %d ns, want %d µs", api, s.Name(), s.StartTimestamp(), w[0])
 			}
-		}
-		slices.Sort(spans)
-		if !slices.Equal(spans, c.spans) || !slices.Equal(records, c.records) {
-			t.Errorf("%s: spans %q and records %q, want %q and %q", name, spans, records, c.spans, c.records)
-		}
-		if got, want := report.Counts[reasons.NoTimestamp], min(len(c.records), 1); got != want {
-			t.Errorf("%s: %d spans are reported, want %d", name, got, want)
+			if api == "v1" { // its translator reads a duration only with a timestamp, and dates by annotations itself
+				continue
+			}
+			if took := uint64(s.EndTimestamp() - s.StartTimestamp()); took != 1000*w[1] {
+				t.Errorf("%q takes %d ns, want %d µs", s.Name(), took, w[1])
+			}
+			if isMarked, hadTime := s.tag(noStart) == "true", i == 1 || i == 2; isMarked == hadTime {
+				t.Errorf("%q has %s = %v", s.Name(), noStart, s.tag(noStart))
+			}
 		}
 	}
 }

@@ -56,7 +56,9 @@ func translateV1(u ptrace.Unmarshaler, req []byte, report *lenient.Report) (ptra
 			s.SetEndTimestamp(0)
 		}
 	})
-	return td, dateSpans(td, report)
+	err = takeLateParts(td, report)
+	dateSpans(td)
+	return td, err
 }
 
 // statusV1 returns a status code as the number that the v1 translator wants.

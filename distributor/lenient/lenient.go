@@ -22,7 +22,7 @@ type Report struct {
 	examples map[string]string // the first of each reason
 	// TooManyTags counts the spans that were left out for having them. Message does not mention these.
 	TooManyTags int
-	// Records has the spans that were counted for reasons.NoTimestamp, as an OTLP request with log records.
+	// Records has the parts of spans that were counted for reasons.NoTimestamp, as an OTLP request with log records.
 	Records []byte
 }
 

@@ -29,7 +29,7 @@ trap finish EXIT
 
 push() {
   curl -fsS --retry 60 --retry-delay 1 --retry-connrefused localhost:9411/api/v2/spans -H 'Content-Type: application/json' \
-    -d '[{"traceId":"5b4c3d2e1f001122","id":"5b4c3d2e1f001122","name":"get /cart","timestamp":'"$(date +%s)"'000000,"duration":1500,"localEndpoint":{"serviceName":"shop"}}]'
+    -d '[{"traceId":"5b4c3d2e1f001122","id":"5b4c3d2e1f001122","name":"get /cart","duration":1500,"localEndpoint":{"serviceName":"shop"}}]'
 }
 find_span() {
   curl -fsS --retry 60 --retry-delay 1 --retry-connrefused localhost:16686/api/traces/5b4c3d2e1f001122 | grep -qF 'get /cart'

@@ -50,7 +50,7 @@ func (r *reader) problem(err error) {
 // warn reports what was passed over.
 func (r *reader) warn() {
 	if n := r.unread.Counts[reasons.NoTimestamp]; n > 0 {
-		r.out.Warning(fmt.Sprintf("skipped %d of its spans, which have no timestamp", n))
+		r.out.Warning(fmt.Sprintf("skipped %d late parts of its spans, which have no name and no timestamp", n))
 		delete(r.unread.Counts, reasons.NoTimestamp)
 	}
 	if text := r.unread.Message(); text != "" {
