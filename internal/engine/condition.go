@@ -230,7 +230,7 @@ func compileCondition(e traceql.FieldExpr, part, not bool) (condition, error) {
 		if e.Op == traceql.OpAnd {
 			return joined[conjunction](l, r), nil
 		}
-		return joined[disjunction](l, r), nil
+		return either(l, r), nil
 	case *traceql.Unary:
 		if e.Op != traceql.OpNot || !isBoolean(e.X) {
 			break
@@ -294,6 +294,11 @@ func singleField(s scope, x expr) condition {
 	if of, ok := map[traceql.Intrinsic]storage.FieldOf{traceql.TraceRootName: storage.OfName, traceql.TraceRootService: storage.OfService}[f.Intrinsic]; ok {
 		name := newByValue(&scan.Columns{Fields: []storage.Field{{Of: of}}, Convert: datum.FromAttribute}, s, x)
 		return &ofRoot{name, name.null}
+	}
+	if f.Intrinsic == traceql.TraceID {
+		if c := traceIDCondition(x); c != nil {
+			return c
+		}
 	}
 	if scan.IsTraceField(f.Intrinsic) {
 		return &traceByTrace{s, x}

@@ -3,6 +3,8 @@ package engine
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -146,6 +148,43 @@ func TestTimeRange(t *testing.T) {
 		if got := selectedWithin(t, b, c.query, within); got != c.want {
 			t.Errorf("%s in [%d, %d) selects %q, want %q", c.query, c.start, c.end, got, c.want)
 		}
+	}
+}
+
+func TestTraceIDs(t *testing.T) {
+	b := enginetest.BatchOf(t, []enginetest.Span{{ID: 1}}, []enginetest.Span{{ID: 1}, {ID: 2, Parent: 1, Name: "a"}}, []enginetest.Span{{ID: 1, Name: "a"}})
+	for query, want := range map[string]string{
+		`{ trace:id = "1" || trace:id = "f" || trace:id = "03" }`:   "1.1 3.1",
+		`{ trace:id = "1" || name = "a" || trace:id = "3" }`:        "1.1 2.2 3.1",
+		`{ (trace:id = "1" || trace:id = "2") && name = "a" }`:      "2.2",
+		`{ !(trace:id = "1" || trace:id = "2") }`:                   "3.1",
+		`{ trace:id != "2" || trace:id = "1" }`:                     "1.1 3.1",
+		`{ trace:id = "1" && trace:id = "2" }`:                      "",
+		`{ trace:id = "1" } || { trace:id = "3" }`:                  "1.1 3.1",
+		`{ "3" = trace:id || trace:id = "" || trace:id =~ ".*01" }`: "1.1 3.1",
+	} {
+		if got := selected(t, b, query); got != want {
+			t.Errorf("%s selects %q, want %q", query, got, want)
+		}
+	}
+}
+
+// The command line and the MCP server name each trace of a search to get its outcome.
+func TestListOfTraceIDsAllocatesLittle(t *testing.T) {
+	traces := slices.Repeat([][]enginetest.Span{{{ID: 1}}}, 250)
+	b, ctx := enginetest.BatchOf(t, traces...), derivedtest.Context(t)
+	var conditions []string
+	for i := range 20 {
+		conditions = append(conditions, fmt.Sprintf(`trace:id = "%x"`, 1+10*i))
+	}
+	p := compile(t, "{"+strings.Join(conditions, " || ")+"}", storage.TimeRange{})
+	allocations := testing.AllocsPerRun(3, func() {
+		if rows, err := p.SelectRows(ctx, b, nil); err != nil || rows.Count() != len(conditions) {
+			t.Fatalf("%d spans, want %d: %v", rows.Count(), len(conditions), err)
+		}
+	})
+	if int(allocations) >= len(traces) {
+		t.Errorf("%v allocations for %d traces", allocations, len(traces))
 	}
 }
 

@@ -42,7 +42,7 @@ func mayMatchSelection(e traceql.SpansetExpr) (condition, error) {
 			return nil, err
 		}
 		if e.Op == traceql.OpOr {
-			return joined[disjunction](l, r), nil
+			return either(l, r), nil
 		}
 		if s := structurals[e.Op]; s.not {
 			return r, nil // a negated operator needs no span on its left side
