@@ -32,37 +32,38 @@ const maxRequest = 1 << 20
 // New returns the MCP handler. tempo serves Tempo's API, and identifies the caller by the request headers.
 // version is Clew's version.
 func New(tempo http.Handler, version string, cfg frontend.Config) http.Handler {
-	described := make([]*mcp.Tool, len(tools))
+	server := mcp.NewServer(&mcp.Implementation{Name: "clew", Version: version}, &mcp.ServerOptions{
+		Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}},
+		Instructions: "Clew keeps the traces of services. To learn what is wrong, begin with get-findings. Read docs-traceql before the first query.",
+	})
 	for i := range tools {
-		described[i] = tools[i].definition()
-	}
-	// Each request gets its own server, which is bound to the caller. There are no sessions, so any
-	// frontend can serve any request.
-	server := func(r *http.Request) *mcp.Server {
-		s := mcp.NewServer(&mcp.Implementation{Name: "clew", Version: version}, &mcp.ServerOptions{
-			Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}},
-			Instructions: "Clew keeps the traces of services. To learn what is wrong, begin with get-findings. Read docs-traceql before the first query.",
+		server.AddTool(tools[i].definition(), func(ctx context.Context, call *mcp.CallToolRequest) (*mcp.CallToolResult, error) {
+			r, ok := ctx.Value(requestKey{}).(*http.Request)
+			if !ok {
+				return nil, errors.New("the call has no HTTP request")
+			}
+			text, err := tools[i].call(r, tempo, call)
+			if err != nil {
+				text = head(err.Error(), leastChars)
+			}
+			return &mcp.CallToolResult{Content: []mcp.Content{&mcp.TextContent{Text: text}}, IsError: err != nil}, nil
 		})
-		for i, d := range described {
-			s.AddTool(d, func(_ context.Context, call *mcp.CallToolRequest) (*mcp.CallToolResult, error) {
-				text, err := tools[i].call(r, tempo, call)
-				if err != nil {
-					text = head(err.Error(), leastChars)
-				}
-				return &mcp.CallToolResult{Content: []mcp.Content{&mcp.TextContent{Text: text}}, IsError: err != nil}, nil
-			})
-		}
-		return s
 	}
 	maxBody := maxRequest + 6*int64(cfg.MaxURLBytes) // JSON may write a character as \u003c
-	h := mcp.NewStreamableHTTPHandler(server, &mcp.StreamableHTTPOptions{
+	// There are no sessions, so any frontend can serve any request, and a call runs in the context of its own request.
+	h := mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server }, &mcp.StreamableHTTPOptions{
 		Stateless: true, JSONResponse: true, MaxRequestBodyBytes: maxBody,
 		// The library's check would refuse the Host that a proxy on the same machine passes on.
 		// The port's guard checks Origin and Host instead.
 		DisableLocalhostProtection: true,
 	})
-	return limitBody(maxBody, cfg, h)
+	return limitBody(maxBody, cfg, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, r)))
+	}))
 }
+
+// requestKey has the HTTP request of a tool call, which identifies the caller.
+type requestKey struct{}
 
 // limitBody refuses a message of more than most bytes with an error that names the limit for queries.
 func limitBody(most int64, cfg frontend.Config, h http.Handler) http.Handler {

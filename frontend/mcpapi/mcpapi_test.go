@@ -2,10 +2,14 @@ package mcpapi
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -48,6 +52,47 @@ func TestBroken(t *testing.T) {
 				t.Errorf("got %q, want %q", text, tt.want)
 			}
 		})
+	}
+}
+
+// echoTenant serves MCP with an API that answers with the tenant of the request.
+func echoTenant() http.Handler {
+	api := func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.Header.Get("X-Scope-OrgID")) }
+	return New(http.HandlerFunc(api), "1", frontend.DefaultConfig())
+}
+
+// callAs calls a tool, and returns the body of the response.
+func callAs(h http.Handler, tenant string) string {
+	const call = `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"get-environments"}}`
+	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(call))
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("Accept", "application/json, text/event-stream")
+	r.Header.Set("X-Scope-OrgID", tenant)
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, r)
+	return w.Body.String()
+}
+
+func TestConcurrentCallersStayApart(t *testing.T) {
+	h := echoTenant()
+	var wg sync.WaitGroup
+	for i := range 50 {
+		wg.Go(func() {
+			tenant := fmt.Sprint("tenant-", i)
+			if got := callAs(h, tenant); !strings.Contains(got, strconv.Quote(tenant)) {
+				t.Errorf("%s got %s", tenant, got)
+			}
+		})
+	}
+	wg.Wait()
+}
+
+// The library reads the schema of each tool that is added to a server, so a call must not build one.
+func TestCallCostsLessThanAServer(t *testing.T) {
+	var h http.Handler
+	server := testing.AllocsPerRun(1, func() { h = echoTenant() })
+	if call := testing.AllocsPerRun(5, func() { callAs(h, "a") }); call > server/4 {
+		t.Errorf("a call allocates %v times, and a server %v times", call, server)
 	}
 }
 
