@@ -28,7 +28,8 @@ const (
 //
 // TraceQL returns traces by the start of the trace, but any older trace may have a span that belongs on the
 // page. So the search visits all candidate traces and keeps the best spans. Once the page is full, its last
-// span narrows the following TraceQL searches, which then return few traces.
+// span narrows the following TraceQL searches, which then return few traces. A candidate costs far less than
+// a whole trace, so the candidates with the best spans are read first, and rule out most others.
 type spanSearch struct {
 	*api
 	request
@@ -74,6 +75,9 @@ func (s *spanSearch) run(ctx context.Context) error {
 	most := s.largestPage(s.tenant)
 	limit := min(s.wanted, most)
 	visited := map[trace.ID]bool{}
+	if s.order[0].field != sortByStart { // the newest traces are no better than others
+		limit = most
+	}
 	if s.order[0] == (sortTerm{sortByStart, false}) {
 		// Candidates arrive newest first, so each would displace the spans of the one before. Filling the
 		// page from the oldest traces first avoids reading them all.
@@ -161,11 +165,11 @@ func (s *spanSearch) visit(ctx context.Context, ask *traceql.SearchRequest, skip
 		return nil, err
 	}
 	s.merge(&answer.Completeness.Completeness)
-	for rest := answer.Traces; len(rest) > 0; {
+	for rest := s.bestFirst(answer.Traces); len(rest) > 0; {
 		var batch []traceql.TraceMatch
-		for ; len(rest) > 0 && len(batch) < tracesAtOnce; rest = rest[1:] {
-			if !skip[rest[0].ID] && s.worthReading(&rest[0]) {
-				batch = append(batch, rest[0])
+		for ; len(rest) > 0 && len(batch) < min(tracesAtOnce, s.wanted); rest = rest[1:] {
+			if m := rest[0].match; !skip[m.ID] && s.worthReading(m) {
+				batch = append(batch, *m)
 			}
 		}
 		if err := s.read(ctx, batch); err != nil {
@@ -173,6 +177,35 @@ func (s *spanSearch) visit(ctx context.Context, ask *traceql.SearchRequest, skip
 		}
 	}
 	return answer, nil
+}
+
+// candidate is a trace with the position of its best listed span.
+type candidate struct {
+	match *traceql.TraceMatch
+	best  spanKey
+}
+
+func (s *spanSearch) bestFirst(traces []traceql.TraceMatch) []candidate {
+	list := make([]candidate, len(traces))
+	for i := range traces {
+		c := &list[i]
+		c.match = &traces[i]
+		if keys := listedKeys(c.match); len(keys) > 0 {
+			c.best = slices.MinFunc(keys, func(a, b spanKey) int { return s.order.compare(&a, &b) })
+		}
+	}
+	slices.SortFunc(list, func(a, b candidate) int { return s.order.compare(&a.best, &b.best) })
+	return list
+}
+
+// listedKeys returns the positions of the spans that TraceQL lists for a trace.
+func listedKeys(m *traceql.TraceMatch) (keys []spanKey) {
+	for _, set := range m.Spansets {
+		for _, x := range set.Spans {
+			keys = append(keys, spanKey{Start: x.Start, Duration: trace.Duration(x.Start, x.End), Trace: m.ID, Span: x.ID})
+		}
+	}
+	return keys
 }
 
 func (s *spanSearch) merge(c *storage.Completeness) {
@@ -196,13 +229,11 @@ func (s *spanSearch) worthReading(m *traceql.TraceMatch) bool {
 		return between(s.order[:1], &spanKey{Trace: m.ID})
 	}
 	for _, set := range m.Spansets {
-		if set.Matched > len(set.Spans) || slices.ContainsFunc(set.Spans, func(x traceql.SpanMatch) bool {
-			return between(s.order, &spanKey{Start: x.Start, Duration: trace.Duration(x.Start, x.End), Trace: m.ID, Span: x.ID})
-		}) {
+		if set.Matched > len(set.Spans) {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(listedKeys(m), func(k spanKey) bool { return between(s.order, &k) })
 }
 
 // read fetches whole traces and collects their spans.

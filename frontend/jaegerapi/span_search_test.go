@@ -246,10 +246,13 @@ func TestFindSpansReadsFewTraces(t *testing.T) {
 	l := labOf(t, td, trace.Decode(ft.Orphan()))
 	h := New(frontend.DefaultConfig(), l, frontend.Options{})
 	for _, terms := range []string{"", "startTime:asc", "duration:desc", "traceID:asc", "spanID:asc"} {
-		l.read.Store(0)
-		got, _ := spansOfJSON(t, ft.Get(h, "/api/v3/spans?"+v3Range+"&query.pagination.pageSize=5&query.orderBy="+url.QueryEscape(orderBy(terms))).Body.Bytes())
-		if read := l.read.Load(); !slices.Equal(got, sortedBy(l.spans, terms)[:5]) || read > n/10 {
-			t.Errorf("order %q: read %d traces for %v", terms, read, got)
+		for _, size := range []int{5, 100} {
+			l.read.Store(0)
+			v := url.Values{"query.pagination.pageSize": {fmt.Sprint(size)}, "query.orderBy": {orderBy(terms)}}
+			got, _ := spansOfJSON(t, ft.Get(h, "/api/v3/spans?"+v3Range+"&"+v.Encode()).Body.Bytes())
+			if read := l.read.Load(); !slices.Equal(got, sortedBy(l.spans, terms)[:size]) || read > int64(3*size) {
+				t.Errorf("order %q: read %d traces for %d spans: %v", terms, read, size, got[:min(len(got), 5)])
+			}
 		}
 	}
 }
