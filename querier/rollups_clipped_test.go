@@ -1,6 +1,7 @@
 package querier_test
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -65,6 +67,39 @@ func TestLongBlockIsClippedOnce(t *testing.T) {
 		}
 		if want := []bool{false, true, false, true}; !slices.Equal(cached, want) {
 			t.Errorf("%s: the cache answers %v, want %v", name, cached, want)
+		}
+	}
+}
+
+// The check for hangs counts the pods of five minutes, which move on in each round. All minutes of a long block would
+// take too much memory.
+func TestNarrowRangeThatMoves(t *testing.T) {
+	for minutes, want := range map[int][]bool{40: {false, true, true, true}, 600: {false, false, false, false}} {
+		rng := rand.New(rand.NewPCG(1, 0))
+		f, batch := newFleet(t, rng), spans.New()
+		for m := range minutes {
+			for range m % 7 {
+				batch.Add(spans.Span{Trace: spans.TraceID(rng.Uint64()), ID: spans.ID(1), Service: "web", Name: "GET",
+					Start: minutesBegin.Add(time.Duration(m-minutes) * time.Minute), Resource: spans.Attributes{"k8s.pod.name": fmt.Sprint("web-", m%2)}})
+			}
+		}
+		f.blocks.writeGroups(t, rng, setOf(t, batch.OTLP()), 50, 0)
+		q := newCaching(f.live, f.blocks, 64<<20)
+		var cached []bool
+		for first, calls := range []float64{10, 15, 20, 18} { // five terms of 0, 1, ... 6, 0
+			from := rollups.Of(minutesBegin) - rollups.Minute(minutes-first)
+			req := &rollups.Request{From: from, To: from + 5, Step: 5, By: rollups.ByService, Attributes: ofResource("k8s.pod.name"), Narrow: true, Explain: true}
+			got, err := q.Rollups(t.Context(), tenant.Single, req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if len(got.Series) != 2 || got.Series[0].Total().Calls+got.Series[1].Total().Calls != calls {
+				t.Errorf("from minute %d of %d: %+v, want %g calls in two pods", first, minutes, got.Series, calls)
+			}
+			cached = append(cached, countSteps(got.Plan, plan.Cached.StepName()) > 0)
+		}
+		if !slices.Equal(cached, want) {
+			t.Errorf("a block of %d minutes: the cache answers %v, want %v", minutes, cached, want)
 		}
 	}
 }

@@ -13,6 +13,9 @@ import (
 // Partials is the kind of the cache's entries for rollups.
 const Partials = "rollup_partials"
 
+// hour is a step, in minutes.
+const hour = 60
+
 var cachedPartials = cache.Kind[rollups.Packed]{Name: Partials, Size: func(p rollups.Packed) int64 { return int64(cap(p)) }}
 
 // partials caches the partial aggregates of one request. One that was counted from spans is cached
@@ -30,6 +33,8 @@ type partials struct {
 	finer []resolution
 	// clipped is stepped without the steps outside the request's range. See clips.
 	clipped resolution
+	// alwaysClips is set if a narrow request is counted in more steps than it has, which are too many for a long part.
+	alwaysClips bool
 }
 
 // resolution is a rollups.View with a digest of it and of what is counted.
@@ -58,8 +63,11 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 	if req.Subject == rollups.Operations { // there may be as many names as spans, and attributes take time to read
 		fine = whole
 		fine.By |= rollups.ByService | rollups.ByKind | rollups.ByStatus
+		if !req.Narrow || !fine.Durations && req.Step < hour { // minutes without histograms are small
+			fine.Step, fine.Phase = 1, 0
+		}
 		if !req.Narrow {
-			fine.Step, fine.Phase, fine.Durations = 1, 0, true
+			fine.Durations = true
 			// Pages ask for the roles of services with and without percentiles, and must not count the spans twice.
 			isByService := req.By&(rollups.ByFacts|rollups.ByOperation|rollups.ByName) == rollups.ByFacts && len(req.Attributes) == 0
 			fine.Percentiles = fine.Percentiles || isByService && req.Durations
@@ -87,6 +95,7 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 	p.clipped = resolution{p.stepped.View, cache.With(p.stepped.digest, [...]rollups.Minute{req.From, req.To})}
 	p.clipped.From = req.From
 	p.clipped.To = req.To
+	p.alwaysClips = req.Narrow && req.Subject == rollups.Operations && fine.Step < req.Step
 	if store {
 		p.cache = s.Cache
 	}
@@ -112,7 +121,6 @@ func finerViews(req *rollups.Request, fine rollups.View) []rollups.View {
 // which serve a range that has moved. A single long step seldom moves by its whole length, so it does without them.
 // Adjacent periods then each add up their own minutes of the block that they share.
 func steppedView(req *rollups.Request) rollups.View {
-	const hour = 60
 	v := req.View()
 	if req.Step > hour && uint32(req.To-req.From) == req.Step {
 		v.From, v.To = req.From, req.To
@@ -142,7 +150,7 @@ func (p *partials) clips(in inputs) bool {
 		return false
 	}
 	_, wasClipped := p.get(&p.stepped, clippedMark(in))
-	return !wasClipped
+	return !wasClipped || p.alwaysClips
 }
 
 // clippedMark returns the inputs of an empty entry, which says that a part has been clipped.

@@ -103,7 +103,8 @@ type Request struct {
 	// MaxBytes, if not 0, lowers the limit on the memory of the answer.
 	MaxBytes int64
 	// Narrow has spans counted only for the services, steps and histograms of this request, which is several
-	// times faster. Their cached counts then serve no other request. It does not change the answer.
+	// times faster. Their cached counts then serve no other request. Short steps without histograms are counted by the
+	// minute all the same, which serves a range that moves. It does not change the answer.
 	Narrow bool
 	// IncomingSuffice lets the answer lack some or all of a service's other spans in the steps in which it has spans
 	// that are IsIncoming. It has an effect only for operations by service and kind, without Attributes. With ByFacts
