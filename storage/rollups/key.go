@@ -232,10 +232,14 @@ func (f Fields) states() (s State) {
 // Compare orders keys, field by field.
 func (k *Key) Compare(o *Key) int {
 	if k.Service != o.Service { // most keys differ here, and cmp.Or evaluates all its arguments
-		return cmp.Compare(k.Service, o.Service)
+		return strings.Compare(k.Service, o.Service)
 	}
-	return cmp.Or(cmp.Compare(k.Namespace, o.Namespace), cmp.Compare(k.Name, o.Name), cmp.Compare(k.Operation, o.Operation), cmp.Compare(k.Kind, o.Kind), cmp.Compare(k.Status, o.Status),
-		cmp.Compare(k.State, o.State), cmp.Compare(k.Attributes, o.Attributes), k.Client.Compare(o.Client), k.Server.Compare(o.Server), cmp.Compare(k.Connection, o.Connection),
+	early := cmp.Or(strings.Compare(k.Namespace, o.Namespace), strings.Compare(k.Name, o.Name), strings.Compare(k.Operation, o.Operation),
+		cmp.Compare(k.Kind, o.Kind), cmp.Compare(k.Status, o.Status), cmp.Compare(k.State, o.State), strings.Compare(k.Attributes, o.Attributes))
+	if early != 0 {
+		return early
+	}
+	return cmp.Or(k.Client.Compare(o.Client), k.Server.Compare(o.Server), cmp.Compare(k.Connection, o.Connection),
 		cmp.Compare(k.Environment, o.Environment), cmp.Compare(k.Stage, o.Stage), cmp.Compare(k.Facts, o.Facts), cmp.Compare(k.Revision, o.Revision),
 		cmp.Compare(k.Role, o.Role))
 }

@@ -186,6 +186,31 @@ func (o *operations) eachChunk(set storage.Bitmap, yield func(rows []int32)) err
 	return nil
 }
 
+// includedBy returns the rows of a set that have the services and the environment of a table. Finding the series of
+// the others would take ten times as long.
+func (o *operations) includedBy(t *Table, set storage.Bitmap) (storage.Bitmap, error) {
+	if t.services == nil && !t.view.OneEnvironment {
+		return set, nil
+	}
+	kept := storage.NewBitmap(o.batch.Rows())
+	var included numbering.Memo[[2]int32, bool]
+	var services, environments []int32
+	err := o.eachChunk(set, func(rows []int32) {
+		services, environments = o.services.Pick(rows, services), o.environments.Pick(rows, environments)
+		for i, row := range rows {
+			is, known := included.Of([2]int32{services[i], environments[i]}, numbering.Mix(0, services[i], environments[i]))
+			if !known {
+				k := Key{Service: storage.ValueAt(o.service, int(row)).Text, Environment: o.environment(int(row))}
+				*is = k.Service == "" || t.includes(&k) // without a service, its peer decides
+			}
+			if *is {
+				kept.Set(int(row))
+			}
+		}
+	})
+	return kept, err
+}
+
 // admit decides which operations of some rows a table folds.
 func (o *operations) admit(set storage.Bitmap, into *Table) error {
 	var services, operations []int32
@@ -338,6 +363,9 @@ func CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, 
 	}
 	if err == nil && into.folds() {
 		err = o.admit(rows, into)
+	}
+	if err == nil {
+		rows, err = o.includedBy(into, rows)
 	}
 	if err != nil {
 		return err

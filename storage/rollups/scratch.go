@@ -1,23 +1,40 @@
 package rollups
 
-import "math"
+import (
+	"math"
+	"sync"
+)
 
 // slabs allocates the points and small histograms of a total many at a time. They all live until it is answered.
 type slabs struct {
 	points  []Point
 	buckets []BucketCount
+	taken   []*[slabPoints]Point // from pointSlabs
 }
+
+// pointSlabs has slabs of zero points. An answer has copies of its points, so the next total can reuse them.
+var pointSlabs = sync.Pool{New: func() any { return new([slabPoints]Point) }}
 
 // The sizes of slabs. A histogram that outgrows its place leaves that unused, so only small ones get one.
 const slabPoints, slabBuckets, maxReserved = 32, 256, 4
 
 func (s *slabs) point(m Minute) *Point {
 	if len(s.points) == 0 {
-		s.points = make([]Point, slabPoints)
+		slab := pointSlabs.Get().(*[slabPoints]Point)
+		s.points, s.taken = slab[:], append(s.taken, slab)
 	}
 	p := &s.points[0]
 	p.Minute, s.points = m, s.points[1:]
 	return p
+}
+
+// releasePoints ends the life of all points, but not that of their buckets.
+func (s *slabs) releasePoints() {
+	for _, slab := range s.taken {
+		clear(slab[:])
+		pointSlabs.Put(slab)
+	}
+	s.points, s.taken = nil, nil
 }
 
 // reserve gives a new histogram room for n buckets.

@@ -130,7 +130,7 @@ func (t *Table) SeriesBytes() int64 { return int64(len(t.rows)) * (rowBytes + po
 func (t *Table) row(k Key) *row { return t.weightedRow(k, 1) }
 
 func (t *Table) weightedRow(k Key, weight float64) *row {
-	if t.services != nil && !t.wanted(&k) || !t.view.hasEnvironment(k.Environment) {
+	if !t.includes(&k) {
 		return nil
 	}
 	if !t.view.Weighted || t.total {
@@ -149,6 +149,11 @@ func (t *Table) rowOf(k weightedKey) *row {
 		t.bytes += rowBytes
 	}
 	return r
+}
+
+// includes reports whether a key has the services and the environment of the view.
+func (t *Table) includes(k *Key) bool {
+	return (t.services == nil || t.wanted(k)) && t.view.hasEnvironment(k.Environment)
 }
 
 func (t *Table) wanted(k *Key) bool {
@@ -295,6 +300,7 @@ func (t *Table) Series() []Series {
 		}
 		out = append(out, Series{r.key.Key, points})
 	}
+	t.slabs.releasePoints()
 	t.rows, t.byPacked = nil, nil
 	return out
 }
