@@ -2,6 +2,8 @@ package spans
 
 import (
 	"regexp"
+	"slices"
+	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
@@ -36,8 +38,14 @@ func (s *Span) Code() derived.Code { return derived.Code(s.Value("span:code").N)
 var givingUp = regexp.MustCompile(`(?i)time[ d_-]*out|deadline|cancel|abort_?e(rr|xception)|interrupted(io)?exception|` +
 	`(operation|request|execution) (was )?(aborted|interrupted)`)
 
+// Each match of givingUp has one of givingUpStems, which are far quicker to look for.
+var givingUpStems = []string{"time", "deadline", "cancel", "abort", "interrupted"}
+
 // SaysGivingUp reports whether the type or the message of an error is that of a timeout or a cancellation.
-func SaysGivingUp(text string) bool { return givingUp.MatchString(text) }
+func SaysGivingUp(text string) bool {
+	lower := strings.ToLower(text)
+	return slices.ContainsFunc(givingUpStems, func(stem string) bool { return strings.Contains(lower, stem) }) && givingUp.MatchString(text)
+}
 
 var timingOut = regexp.MustCompile(`(?i)time[ d_-]*out|deadline`)
 

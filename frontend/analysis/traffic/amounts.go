@@ -232,7 +232,7 @@ func take(parts []*part, wanted amounts, role derived.Role) (taken []*part) {
 		moved := *p
 		moved.Role = role
 		moved.Points = nil
-		var kept []rollups.Point
+		kept := make([]rollups.Point, 0, len(p.Points))
 		for _, point := range p.Points {
 			step := point.Minute
 			has := p.amountAt(&point)
