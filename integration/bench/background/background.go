@@ -58,9 +58,20 @@ func Run(l *harness.Rig, out io.Writer) error {
 	defer func() { l.Binary = binaries[0] }()
 	var all []*measured
 	for _, environments := range []int{1, 3} {
-		for _, binary := range binaries {
-			l.Binary = binary
-			servers, err := youngTenants(l, environments, origin, modes)
+		var dirs []string
+		for _, l.Binary = range binaries {
+			first, err := youngTenant(l, environments, origin)
+			if err != nil {
+				return err
+			}
+			defer l.Discard(first)
+			dirs = append(dirs, first.DataDir)
+		}
+		// The first round comes some minutes after a start, and costs the most. Both binaries start together, so that
+		// the window has it for both or for neither.
+		for i, dir := range dirs {
+			l.Binary = binaries[i]
+			servers, err := startOnCopies(l, dir, modes)
 			for _, s := range servers {
 				defer l.Discard(s)
 				all = append(all, &measured{Server: s, environments: environments})
@@ -104,28 +115,28 @@ func Run(l *harness.Rig, out io.Writer) error {
 	return nil
 }
 
-// youngTenants starts a server for each list of settings. All have the same blocks, with the spans of some
-// environments up to a time.
-func youngTenants(l *harness.Rig, environments int, end time.Time, settings [][]string) (servers []*harness.Server, err error) {
-	first, err := l.NewServer("")
+// youngTenant returns a server that has ended. Its blocks have the spans of some environments up to a time.
+func youngTenant(l *harness.Rig, environments int, end time.Time) (*harness.Server, error) {
+	s, err := l.NewServer("")
 	if err != nil {
 		return nil, err
 	}
-	defer l.Discard(first)
+	defer s.Kill()
 	for n := range environments {
-		t := trafficOf(l, first, n)
+		t := trafficOf(l, s, n)
 		t.Window, t.End, t.Spans = past, end, int64(rate*past.Seconds())
 		if _, err := l.Send(l.Ctx, t); err != nil {
 			return nil, err
 		}
 	}
-	if err := first.Build(l.Ctx); err != nil {
-		return nil, err
-	}
-	first.Kill()
+	return s, s.Build(l.Ctx)
+}
+
+// startOnCopies starts a server for each list of settings, on a copy of a data folder.
+func startOnCopies(l *harness.Rig, data string, settings [][]string) (servers []*harness.Server, err error) {
 	for n, some := range settings {
-		dir := fmt.Sprintf("%s-%d", first.DataDir, n)
-		if err := os.CopyFS(dir, os.DirFS(first.DataDir)); err != nil {
+		dir := fmt.Sprintf("%s-%d", data, n)
+		if err := os.CopyFS(dir, os.DirFS(data)); err != nil {
 			return servers, err
 		}
 		s, err := l.NewServer(dir, some...)
