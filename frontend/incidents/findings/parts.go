@@ -125,7 +125,7 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 		}
 	}
 	for one, of := range sources {
-		one.points = parts.PointsOf(of)
+		one.addPoints(of)
 	}
 	all.count = len(known)
 	return all, nil

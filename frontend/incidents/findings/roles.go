@@ -88,8 +88,13 @@ func (fl *fleet) addService(sv *service, operations []rollups.Series) {
 	sv.hasIncoming = slices.ContainsFunc(operations, func(s rollups.Series) bool {
 		return s.Role == derived.RoleRequest && (rollups.IsIncoming(kindOf(&s.Key)) || s.Facts.Has(derived.GraphQLOperation))
 	})
+	series := map[*subject][]*rollups.Series{}
 	for i := range operations {
-		fl.addSeries(sv, &operations[i])
+		s := fl.addSeries(sv, &operations[i])
+		series[s] = append(series[s], withoutYieldedErrors(&operations[i]))
+	}
+	for s, of := range series {
+		s.addSpans(of...)
 	}
 	var requests []*subject
 	for i := range operations {
@@ -163,7 +168,8 @@ func (sv *service) counts(k *rollups.Key) bool {
 
 func isRun(c derived.Class) bool { return c == derived.ClassJob || c == derived.ClassRoot }
 
-func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
+// addSeries returns the subject of a series, which does not have its spans yet.
+func (fl *fleet) addSeries(sv *service, series *rollups.Series) *subject {
 	for i := range series.Points {
 		stored, _ := series.Points[i].Stored()
 		fl.spans[fl.line.stepOf(series.Points[i].Minute)] += stored
@@ -178,7 +184,6 @@ func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
 		fl.byRole[subjectKey{id, plain}] = s
 		fl.subjects = append(fl.subjects, s)
 	}
-	s.addSpans(withoutYieldedErrors(series))
 	fl.noteFacts(s, series)
 	s.hasRequests = s.hasRequests || series.Role == derived.RoleRequest
 	class := traffic.ClassOf(&series.Key)
@@ -207,6 +212,7 @@ func (fl *fleet) addSeries(sv *service, series *rollups.Series) {
 	if series.Facts.Has(derived.ColdStart) && id.apart == "" {
 		sv.coldStarts = append(sv.coldStarts, series.Points...)
 	}
+	return s
 }
 
 // withoutYieldedErrors clears the errors of a series whose requests count with the refusal or the cancellation that another

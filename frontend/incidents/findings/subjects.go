@@ -92,15 +92,29 @@ func (s *subject) alike(from int) *subject {
 		sentKinds: s.sentKinds, withProxies: s.withProxies, only: s.only, firstRead: from}
 }
 
-// addSpans adds a series of the subject's operation.
-func (s *subject) addSpans(series *rollups.Series) {
-	if !slices.Contains(s.sentKinds, series.Kind) {
-		s.sentKinds = append(slices.Clip(s.sentKinds), series.Kind)
+// addSpans adds some series of the subject's operation.
+func (s *subject) addSpans(series ...*rollups.Series) {
+	for _, one := range series {
+		if !slices.Contains(s.sentKinds, one.Kind) {
+			s.sentKinds = append(slices.Clip(s.sentKinds), one.Kind)
+		}
 	}
-	if s.points == nil {
-		s.points = slices.Clip(series.Points)
-	} else {
-		s.points = append(s.points, series.Points...)
+	s.addPoints(series)
+}
+
+// addPoints allocates at most once, because points are large.
+func (s *subject) addPoints(series []*rollups.Series) {
+	if s.points == nil && len(series) == 1 {
+		s.points = slices.Clip(series[0].Points)
+		return
+	}
+	n := 0
+	for _, one := range series {
+		n += len(one.Points)
+	}
+	s.points = slices.Grow(s.points, n)
+	for _, one := range series {
+		s.points = append(s.points, one.Points...)
 	}
 }
 

@@ -61,14 +61,16 @@ func (l *timeline) request(subject rollups.Subject, by rollups.Fields, from int)
 	return traffic.Request(rollups.Request{Subject: subject, From: l.minute(from), To: l.minute(l.steps), Step: l.step, By: by, Durations: true, Services: l.services})
 }
 
-// tallies adds up points by step. It reuses buf.
-func (l *timeline) tallies(buf []tally.Calls, points []rollups.Point) []tally.Calls {
+// tallies adds up some lists of points by step. It reuses buf.
+func (l *timeline) tallies(buf []tally.Calls, lists ...[]rollups.Point) []tally.Calls {
 	buf = slices.Grow(buf[:0], l.steps)[:l.steps]
 	clear(buf)
 	sampled := false
-	for i := range points {
-		buf[l.stepOf(points[i].Minute)].Record(&points[i])
-		sampled = sampled || points[i].Sampled > 0
+	for _, points := range lists {
+		for i := range points {
+			buf[l.stepOf(points[i].Minute)].Record(&points[i])
+			sampled = sampled || points[i].Sampled > 0
+		}
 	}
 	if sampled {
 		traffic.Prepare(len(buf), func(i int) *traffic.Sample { return &buf[i].Sample })

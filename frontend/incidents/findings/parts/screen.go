@@ -20,7 +20,7 @@ type servicePart struct {
 // Screen collects the evidence that parts have become worse than the rest of their operations.
 type Screen struct {
 	// Tallies adds up points by step, and may reuse buf. Longest is how many steps a change may need to show.
-	Tallies func(buf []tally.Calls, points []rollups.Point) []tally.Calls
+	Tallies func(buf []tally.Calls, lists ...[]rollups.Point) []tally.Calls
 	Longest int
 	// Fresh is the first step in which a change matters.
 	Fresh int
@@ -40,26 +40,24 @@ func (s *Screen) Add(service traffic.Service, operation string, isEntry bool, se
 	if s.found == nil {
 		s.found = map[servicePart]changes.Threshold{}
 	}
-	all := s.Tallies(nil, PointsOf(series))
-	sources := map[Part][]*rollups.Series{}
+	var lists [][]rollups.Point
+	sources := map[Part][][]rollups.Point{}
 	for _, one := range series {
+		lists = append(lists, one.Points)
 		values := one.AttributeValues()
 		for place := range Keys {
 			if p, ok := Of(&one.Key, values, place); ok {
-				sources[p] = append(sources[p], one)
+				sources[p] = append(sources[p], one.Points)
 			}
 		}
 	}
+	all := s.Tallies(nil, lists...)
 	var steps []tally.Calls
 	for p, of := range sources {
-		if len(of) == len(series) {
+		if len(of) == len(series) || len(of) == 1 && len(of[0]) == 1 && of[0][0].Calls < changes.Hint.Bad {
 			continue
 		}
-		points := PointsOf(of)
-		if len(points) == 1 && points[0].Calls < changes.Hint.Bad {
-			continue
-		}
-		steps = s.Tallies(steps, points)
+		steps = s.Tallies(steps, of...)
 		s.tested++
 		best := s.worsening(steps, all, s.IsCut || s.Troubled[service.Name])
 		if best.Evidence == 0 {
@@ -131,16 +129,4 @@ func (s *Screen) Services() []string {
 		}
 	}
 	return slices.Collect(maps.Keys(names))
-}
-
-// PointsOf returns the points of some series. It allocates at most once, because a version has the large points of all pods.
-func PointsOf(series []*rollups.Series) []rollups.Point {
-	if len(series) == 1 {
-		return series[0].Points
-	}
-	lists := make([][]rollups.Point, len(series))
-	for i, one := range series {
-		lists[i] = one.Points
-	}
-	return slices.Concat(lists...)
 }
