@@ -2,6 +2,7 @@ package findings
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
@@ -223,10 +224,12 @@ func corroborated(hints []*condition, least changes.Threshold) (sure []*conditio
 		alike[k] = append(alike[k], e)
 	}
 	for _, e := range hints {
-		all := changes.Threshold{Evidence: changes.HintCost}
+		all := changes.Threshold{Evidence: e.evidence, Bad: e.during.StoredBad(e.test)}
 		for _, o := range alike[key{e.service, e.part, e.what()}] {
-			if o.from < e.to && e.from < o.to {
-				all.Evidence += o.evidence - changes.HintCost
+			if o != e && o.from < e.to && e.from < o.to {
+				// The longer two hints are, the more often they overlap by chance.
+				chances := float64(max(e.to-e.from, o.to-o.from, changes.LastingSteps)) / changes.LastingSteps
+				all.Evidence += max(o.evidence-changes.HintCost-math.Log(chances), 0)
 				all.Bad += o.during.StoredBad(o.test)
 			}
 		}

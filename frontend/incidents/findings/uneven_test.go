@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/incidents/conditions/changes"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -188,5 +189,20 @@ func TestRoundKeepsAnOldBadPod(t *testing.T) {
 	a, err := Find(t.Context(), w.querier, tenant.Single, r)
 	if err != nil || outline(a.Findings) != outline(known) {
 		t.Errorf("%v; got %+v", err, a)
+	}
+}
+
+// In an hour, some other route of a part has a few slow calls by chance. In the same three minutes it seldom does.
+func TestHintsMustAgreeInTime(t *testing.T) {
+	hint := func(from, to int, evidence float64) *condition {
+		e := &condition{subject: &subject{}, from: from, to: to, evidence: evidence}
+		e.during.Calls, e.during.StoredCalls, e.during.Bad[e.test] = 10, 10, 3
+		return e
+	}
+	for length, want := range map[int]int{3: 2, 60: 0} {
+		sure := corroborated([]*condition{hint(0, length, 10), hint(0, 3, 12)}, changes.Threshold{Evidence: 17, Bad: 5})
+		if len(sure) != want {
+			t.Errorf("with a hint of %d steps, %d are sure, want %d", length, len(sure), want)
+		}
 	}
 }
