@@ -34,13 +34,13 @@ func (d *Distributor) receive(r *http.Request, of *signal, t translation) (Outco
 		d.buffers.Put(buf)
 		return Outcome{}, err
 	}
+	late := 0
+	if of == zipkinSignal {
+		late = d.pushLateParts(r.Context(), id, &req)
+	}
 	out, err := d.push(r.Context(), id, req, mem)
 	d.buffers.Put(buf) // deliberately skipped after a panic
-	if err == nil && len(req.Unread.Records) > 0 {
-		var records Outcome
-		records, err = d.Push(r.Context(), id.Logs(), req.Unread.Records)
-		out.Spans, out.Dropped = out.Spans+records.Spans, addCounts(out.Dropped, records.Dropped)
-	}
+	out.Spans += late
 	if err == nil {
 		d.reportTranslation(id, &req, &out)
 	}

@@ -119,6 +119,21 @@ func TestUndatedZipkinSpans(t *testing.T) {
 	})
 }
 
+func TestLatePartIsNotLostWithoutLogs(t *testing.T) {
+	c := testConfig(t)
+	c.SelfTracing.Enabled = false
+	c.Limits.Logs.Mode = "disabled"
+	runFor(t, c, func(addr map[string]string) {
+		const late = `[{"traceId":"1","id":"1","tags":{"coupon":"late-tag"}}]`
+		if code, answer := send(t, "POST", "http://"+addr["ports.zipkin"]+"/api/v2/spans", late, "Content-Type", "application/json"); code != 202 {
+			t.Errorf("%d %s", code, answer)
+		}
+		if _, body := fetch(t, "http://"+addr["ports.zipkin"]+"/api/v2/trace/1"); !strings.Contains(body, "late-tag") {
+			t.Errorf("the trace is %s", body)
+		}
+	})
+}
+
 // TestClosedPorts covers disabled ports, and UDP ports without a tenant.
 func TestClosedPorts(t *testing.T) {
 	c := testConfig(t)

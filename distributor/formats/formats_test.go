@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/open-telemetry/opentelemetry-collector-contrib/pkg/translator/zipkin/zipkinv2"
 	"github.com/openzipkin/zipkin-go/proto/zipkin_proto3"
@@ -139,7 +140,7 @@ func TestZipkinPeculiarities(t *testing.T) {
 	})
 	t.Run("parts of a span", func(t *testing.T) {
 		s := read(t, `[{"traceId":"1","id":"1","tags":{"late":"1"}},{"traceId":"1","id":"1","kind":"SERVER","timestamp":5,"localEndpoint":{"serviceName":"a"}},
-			{"traceId":"1","id":"1","kind":"CLIENT","name":"other","annotations":[{"timestamp":6,"value":"a"}]}]`)
+			{"traceId":"1","id":"1","kind":"CLIENT","name":"other"}]`)
 		for _, s := range s {
 			isPart := s.StartTimestamp() == 5000 && s.Kind() == ptrace.SpanKindServer && s.resource["service.name"] == "a"
 			if isPart == (s.Name() == "other") {
@@ -151,9 +152,12 @@ func TestZipkinPeculiarities(t *testing.T) {
 		}
 	})
 	t.Run("no time", func(t *testing.T) {
-		s := read(t, `[{"traceId":"1","id":"1","name":"x","annotations":[{"timestamp":1700000000000000,"value":"a"}]}]`)
+		s := read(t, `[{"traceId":"1","id":"1","annotations":[{"timestamp":1700000000000000,"value":"a"}]},{"traceId":"2","id":"2","duration":7}]`)
 		if s[0].StartTimestamp() != start*1000 || s[0].tag(noStart) == nil {
 			t.Errorf("starts at %s", s[0].StartTimestamp().AsTime())
+		}
+		if since := time.Since(s[1].StartTimestamp().AsTime()); since < 0 || since > time.Hour || s[1].EndTimestamp()-s[1].StartTimestamp() != 7000 {
+			t.Errorf("starts %s ago", since)
 		}
 	})
 	t.Run("what Zipkin's server takes", func(t *testing.T) {

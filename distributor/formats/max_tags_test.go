@@ -45,7 +45,7 @@ func TestMaxTags(t *testing.T) {
 	}
 	zipkinJSON := func(field string, tags any) []byte {
 		const one = "0000000000000001"
-		return encoded(json.Marshal([]map[string]any{{"traceId": one, "id": one, "timestamp": start, field: tags}, {"traceId": one, "id": "0000000000000002", "timestamp": start}}))
+		return encoded(json.Marshal([]map[string]any{{"traceId": one, "id": one, field: tags}, {"traceId": one, "id": "0000000000000002"}}))
 	}
 	for name, c := range map[string]struct {
 		read    Translator
@@ -75,7 +75,7 @@ func TestMaxTags(t *testing.T) {
 				return &zipkincore.BinaryAnnotation{Key: key, Value: []byte("v"), AnnotationType: zipkincore.AnnotationType_STRING}
 			})
 			list := []byte{thriftStruct, 0, 0, 0, 2}
-			for _, s := range []*zipkincore.Span{{TraceID: 1, ID: 1, Timestamp: new(int64(start)), BinaryAnnotations: tags}, {TraceID: 1, ID: 2, Timestamp: new(int64(start))}} {
+			for _, s := range []*zipkincore.Span{{TraceID: 1, ID: 1, BinaryAnnotations: tags}, {TraceID: 1, ID: 2}} {
 				list = append(list, encoded(thrift.NewTSerializer().Write(t.Context(), s))...)
 			}
 			return list

@@ -37,14 +37,14 @@ func readOne(t *testing.T, read Translator, req []byte, reason string) one {
 }
 
 func zipkinWith(fields string) []byte {
-	return []byte(`[{"traceId":"0000000000000001","id":"0000000000000002","timestamp":1700000000000000,` + fields + `}]`)
+	return []byte(`[{"traceId":"0000000000000001","id":"0000000000000002",` + fields + `}]`)
 }
 
 func thriftV1With(notes ...*zipkincore.BinaryAnnotation) []byte {
 	ctx, buf := context.Background(), thrift.NewTMemoryBuffer()
 	p := thrift.NewTBinaryProtocolConf(buf, nil)
 	must(0, p.WriteListBegin(ctx, thrift.STRUCT, 1))
-	must(0, (&zipkincore.Span{TraceID: 1, ID: 2, Timestamp: new(int64(start)), BinaryAnnotations: notes}).Write(ctx, p))
+	must(0, (&zipkincore.Span{TraceID: 1, ID: 2, BinaryAnnotations: notes}).Write(ctx, p))
 	return buf.Bytes()
 }
 
@@ -93,7 +93,7 @@ func TestKindAndStatusTags(t *testing.T) {
 }
 
 func zipkinProtoWith(tags map[string]string) []byte {
-	return must(proto.Marshal(&zipkin_proto3.ListOfSpans{Spans: []*zipkin_proto3.Span{{TraceId: []byte("12345678"), Id: []byte("abcdefgh"), Timestamp: start, Tags: tags}}}))
+	return must(proto.Marshal(&zipkin_proto3.ListOfSpans{Spans: []*zipkin_proto3.Span{{TraceId: []byte("12345678"), Id: []byte("abcdefgh"), Tags: tags}}}))
 }
 
 func TestZipkinFields(t *testing.T) {
@@ -138,6 +138,11 @@ func TestBinaryZipkinValues(t *testing.T) {
 	negative := readOne(t, ZipkinThrift, thriftV1With(&zipkincore.BinaryAnnotation{Key: "n", Value: []byte{0xff, 0xfe}, AnnotationType: zipkincore.AnnotationType_I16}), "")
 	if negative.tag("n") != int64(-2) {
 		t.Errorf("-2 is read as %v", negative.tag("n"))
+	}
+	for _, s := range []one{negative, readOne(t, ZipkinProto, zipkinProtoWith(nil), "")} {
+		if s.StartTimestamp() < start*1000 || s.tag(noStart) == nil {
+			t.Errorf("a span without a time starts at %s", s.StartTimestamp())
+		}
 	}
 }
 

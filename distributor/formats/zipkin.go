@@ -101,10 +101,9 @@ func fromZipkin(spans []*zipkin.SpanModel, report *lenient.Report) (ptrace.Trace
 	for _, rs := range out.ResourceSpans().All() {
 		rs.Resource().Attributes().RemoveIf(func(_ string, v pcommon.Value) bool { return v.Str() == noService })
 	}
-	sortTags(out)
-	err := takeLateParts(out, report)
 	dateSpans(out)
-	return out, err
+	sortTags(out)
+	return out, nil
 }
 
 // sortTags orders attributes by their keys. The translator takes them from maps, so equal resources would differ, and

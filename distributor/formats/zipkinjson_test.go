@@ -30,8 +30,8 @@ func TestZipkinVersionOfEachSpan(t *testing.T) {
 	}
 
 	mixed := readAll(t, ZipkinJSON, []byte(`[
-		{"traceId":"0000000000000001","id":"0000000000000001","timestamp":5,`+ofV2+`}, null,
-		{"traceId":"0000000000000001","id":"0000000000000002","timestamp":5,`+ofV1+`}]`))
+		{"traceId":"0000000000000001","id":"0000000000000001",`+ofV2+`}, null,
+		{"traceId":"0000000000000001","id":"0000000000000002",`+ofV1+`}]`))
 	if len(mixed) != 2 {
 		t.Fatalf("%d spans of a list with both versions, want 2", len(mixed))
 	}

@@ -1,6 +1,8 @@
 package formats
 
 import (
+	"bytes"
+
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/plog"
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -15,32 +17,48 @@ import (
 // lateText is the body of the log record that stands for a late part.
 const lateText = "Late part of a Zipkin span"
 
-// takeLateParts moves the late parts to report.Records.
-func takeLateParts(td ptrace.Traces, report *lenient.Report) error {
+// TakeLateParts splits the translation of a Zipkin request into its late parts, as a request with log records, and its
+// other spans. records is nil if it has no late part.
+func TakeLateParts(otlp []byte, report *lenient.Report) (spans, records []byte, err error) {
+	if !bytes.Contains(otlp, []byte(noStart)) {
+		return otlp, nil, nil
+	}
+	td, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(otlp)
+	if err != nil {
+		return nil, nil, err
+	}
 	logs := plog.NewLogs()
 	for _, rs := range td.ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
-			records := plog.NewLogRecordSlice()
-			ss.Spans().RemoveIf(func(s ptrace.Span) bool {
-				if s.StartTimestamp() != 0 || s.Name() != "" {
-					return false
-				}
-				report.Add(reasons.NoTimestamp, "a part of span %s has no name either, and is kept as a log record of its trace", s.SpanID())
-				appendRecords(records, s)
-				return true
-			})
-			if records.Len() > 0 {
+			if taken := takeFrom(ss.Spans(), report); taken.Len() > 0 {
 				source := logs.ResourceLogs().AppendEmpty()
 				rs.Resource().CopyTo(source.Resource())
 				scope := source.ScopeLogs().AppendEmpty()
 				ss.Scope().CopyTo(scope.Scope())
-				records.MoveAndAppendTo(scope.LogRecords())
+				taken.MoveAndAppendTo(scope.LogRecords())
 			}
 		}
 	}
-	encoded, err := new(plog.ProtoMarshaler).MarshalLogs(logs)
-	report.Records = append(report.Records, encoded...)
-	return err
+	if logs.LogRecordCount() == 0 {
+		return otlp, nil, nil
+	}
+	if spans, err = new(ptrace.ProtoMarshaler).MarshalTraces(td); err == nil {
+		records, err = new(plog.ProtoMarshaler).MarshalLogs(logs)
+	}
+	return spans, records, err
+}
+
+func takeFrom(spans ptrace.SpanSlice, report *lenient.Report) plog.LogRecordSlice {
+	records := plog.NewLogRecordSlice()
+	spans.RemoveIf(func(s ptrace.Span) bool {
+		if _, isUndated := s.Attributes().Get(noStart); !isUndated || s.Name() != "" {
+			return false
+		}
+		report.Add(reasons.NoTimestamp, "a part of span %s has no name either", s.SpanID())
+		appendRecords(records, s)
+		return true
+	})
+	return records
 }
 
 // appendRecords appends a record for a late part, and one for each of its events. It takes their attributes.
@@ -63,8 +81,8 @@ func appendRecords(to plog.LogRecordSlice, s ptrace.Span) {
 	if !s.ParentSpanID().IsEmpty() {
 		tags.PutStr("zipkin.parent_id", s.ParentSpanID().String())
 	}
-	if s.EndTimestamp() != 0 {
-		tags.PutInt("zipkin.duration_us", int64(s.EndTimestamp()/1000))
+	if took := s.EndTimestamp() - s.StartTimestamp(); took != 0 {
+		tags.PutInt("zipkin.duration_us", int64(took/1000))
 	}
 	if s.Status().Code() == ptrace.StatusCodeError {
 		r.SetSeverityNumber(plog.SeverityNumberError)

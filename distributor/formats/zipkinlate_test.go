@@ -44,10 +44,14 @@ func TestLatePartsBecomeRecords(t *testing.T) {
 		var report lenient.Report
 		var spans, records []string
 		req := shortID.ReplaceAllString("["+c.sent+"]", `d":"000000000000000$1"`)
-		for _, s := range spansOf(t, must(ZipkinJSON([]byte(req), &report))) {
+		others, late, err := TakeLateParts(must(ZipkinJSON([]byte(req), &report)), &report)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range spansOf(t, others) {
 			spans = append(spans, fmt.Sprintf("%s %d %d", s.Name(), s.StartTimestamp(), s.EndTimestamp()))
 		}
-		for _, source := range must(new(plog.ProtoUnmarshaler).UnmarshalLogs(report.Records)).ResourceLogs().All() {
+		for _, source := range must(new(plog.ProtoUnmarshaler).UnmarshalLogs(late)).ResourceLogs().All() {
 			for _, r := range source.ScopeLogs().At(0).LogRecords().All() {
 				records = append(records, fmt.Sprintf("%v %s %d %s %q %v", source.Resource().Attributes().AsRaw()["service.name"],
 					r.SpanID().String()[14:], r.Timestamp(), r.SeverityNumber(), r.Body().Str(), r.Attributes().AsRaw()))

@@ -42,7 +42,7 @@ func dateSpans(td ptrace.Traces) {
 			starts[r] = earlier(starts[r], s.StartTimestamp())
 		}
 	})
-	now := pcommon.NewTimestampFromTime(time.Now())
+	now := pcommon.NewTimestampFromTime(time.Now().Truncate(time.Microsecond)) // an import knows the format by that
 	for _, s := range undated {
 		moveTo(s, cmp.Or(starts[relative{s.TraceID(), s.ParentSpanID()}], starts[relative{trace: s.TraceID()}], now))
 	}

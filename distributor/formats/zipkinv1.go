@@ -23,7 +23,7 @@ var ZipkinThrift = translator("Zipkin v1 spans in thrift", func(req []byte, repo
 	if err != nil {
 		return ptrace.Traces{}, err
 	}
-	return translateV1(zipkinv1.NewThriftTracesUnmarshaler(), req, report)
+	return translateV1(zipkinv1.NewThriftTracesUnmarshaler(), req)
 })
 
 var (
@@ -37,11 +37,11 @@ func decodeV1(list []byte, report *lenient.Report) (ptrace.Traces, error) {
 	if err != nil {
 		return ptrace.Traces{}, err
 	}
-	return translateV1(zipkinv1.NewJSONTracesUnmarshaler(false), list, report)
+	return translateV1(zipkinv1.NewJSONTracesUnmarshaler(false), list)
 }
 
 // translateV1 translates spans, and then sets the kinds and times that the translator leaves unset.
-func translateV1(u ptrace.Unmarshaler, req []byte, report *lenient.Report) (ptrace.Traces, error) {
+func translateV1(u ptrace.Unmarshaler, req []byte) (ptrace.Traces, error) {
 	td, err := u.UnmarshalTraces(req)
 	if err != nil {
 		return td, err
@@ -56,9 +56,8 @@ func translateV1(u ptrace.Unmarshaler, req []byte, report *lenient.Report) (ptra
 			s.SetEndTimestamp(0)
 		}
 	})
-	err = takeLateParts(td, report)
 	dateSpans(td)
-	return td, err
+	return td, nil
 }
 
 // statusV1 returns a status code as the number that the v1 translator wants.

@@ -22,8 +22,6 @@ type Report struct {
 	examples map[string]string // the first of each reason
 	// TooManyTags counts the spans that were left out for having them. Message does not mention these.
 	TooManyTags int
-	// Records has the parts of spans that were counted for reasons.NoTimestamp, as an OTLP request with log records.
-	Records []byte
 }
 
 // Add counts a field. The format describes it for the sender, and must bound what it quotes.

@@ -11,7 +11,6 @@ import (
 	"github.com/clewtrace/clew/distributor/otlpjson"
 	"github.com/clewtrace/clew/distributor/otlpwire"
 	"github.com/clewtrace/clew/storage/spanlimit"
-	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // batchBytes is how much is converted at a time.
@@ -49,10 +48,6 @@ func (r *reader) problem(err error) {
 
 // warn reports what was passed over.
 func (r *reader) warn() {
-	if n := r.unread.Counts[reasons.NoTimestamp]; n > 0 {
-		r.out.Warning(fmt.Sprintf("skipped %d late parts of its spans, which have no name and no timestamp", n))
-		delete(r.unread.Counts, reasons.NoTimestamp)
-	}
 	if text := r.unread.Message(); text != "" {
 		r.out.Warning(text)
 	}
@@ -141,7 +136,6 @@ func (r *reader) convertZipkin(spans []json.RawMessage) {
 	list, err := json.Marshal(spans)
 	if err == nil {
 		list, err = formats.ZipkinJSON(list, &r.unread)
-		r.unread.Records = nil // an import brings no log records
 	}
 	switch half := len(spans) / 2; {
 	case err == nil:
