@@ -75,8 +75,9 @@ type Options struct {
 	Range Range // the start times that the user has asked for
 	// RecentFrom, unless it is zero, is the time from which spans would change alerts or remote write.
 	RecentFrom time.Time
-	// Exclude returns further spans of TracesData to leave out, by their index. It may be nil.
-	Exclude func(ctx context.Context, otlp []byte) (map[int]Reason, error)
+	// Exclude returns further spans of TracesData to leave out, by their index. It need not judge those whose start is not
+	// wanted. It may be nil.
+	Exclude func(ctx context.Context, otlp []byte, isWanted func(start uint64) bool) (map[int]Reason, error)
 
 	MemoryBytes int64         // for spans that are not in a block yet
 	Checkpoint  time.Duration // time between two commits of what was read

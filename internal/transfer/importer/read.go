@@ -293,7 +293,11 @@ func (r *unitReader) assignHours(otlp []byte) (hours []uint64, err error) {
 	}
 	var further map[int]Reason
 	if exclude := r.j.o.Exclude; exclude != nil {
-		if further, err = exclude(r.ctx, otlp); err != nil {
+		isWanted := func(start uint64) bool {
+			_, excluded := f.excludes(start)
+			return !excluded
+		}
+		if further, err = exclude(r.ctx, otlp, isWanted); err != nil {
 			return nil, err
 		}
 	}

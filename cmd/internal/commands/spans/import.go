@@ -52,7 +52,7 @@ func (o *importFlags) register(f *pflag.FlagSet) {
 	sharedflags.Since(f, "now")
 	f.BoolVar(&o.runner.DryRun, "dry-run", false, "read and count, but write nothing")
 	f.BoolVar(&o.runner.Again, "again", false, "also read what earlier runs have imported")
-	f.BoolVar(&o.runner.IncludeRecent, "include-recent", false, "also import spans that are recent enough to change alerts and the counters of remote write")
+	f.BoolVar(&o.runner.IncludeRecent, "include-recent", false, "also import spans that are recent enough to change alerts and the counters of remote write, or to be still unflushed in a cluster")
 	f.IntVar(&o.memoryMiB, "memory-mib", 256, fmt.Sprintf("memory for spans that are not in a block yet, %d to %d MiB", minImportMiB, maxImportMiB))
 	o.runner.Progress = 5 * time.Second
 	f.Var(setting.Duration{To: &o.runner.Progress}, "progress", "time between progress lines on standard error; 0 prints none")

@@ -6,6 +6,7 @@ package received
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/klauspost/compress/s2"
 
 	"github.com/clewtrace/clew/ingester/portionlog"
@@ -45,29 +47,40 @@ type Finder struct {
 	// UnseenFrom, unless it is zero, is the time from which spans may be only in the WAL of another machine.
 	UnseenFrom time.Time
 
-	unflushed map[spanID][]span // nil until the first lookup
-	blocks    *offline.Reader   // nil if there are none
-	opened    time.Time         // when the manifest was read
+	unflushed []span          // sorted; nil until the first lookup
+	blocks    *offline.Reader // nil if there are none
+	opened    time.Time       // when the manifest was read
 }
 
-type spanID struct {
-	trace trace.ID
-	span  trace.SpanID
-}
-
-// span has the fields that make spans copies, and the end.
+// span has the fields that make spans copies. Texts and IDs are hashed, so that all unflushed spans take a small part of
+// the memory that their ingester needs for them.
 type span struct {
-	spanID
-	service    string
+	ids, start uint64
+	service    uint32
 	kind       int32
-	start, end uint64
+}
+
+func spanOf(id trace.ID, own trace.SpanID, service string, kind int32, start uint64) span {
+	return span{xxhash.Sum64(append(id[:], own[:]...)), start, uint32(xxhash.Sum64String(service)), kind}
+}
+
+func byIDs(a, b span) int { return cmp.Compare(a.ids, b.ids) }
+
+// hasOtherFormIn searches spans that are sorted byIDs.
+func (s span) hasOtherFormIn(sorted []span) bool {
+	first, _ := slices.BinarySearchFunc(sorted, s, byIDs)
+	for i := first; i < len(sorted) && sorted[i].ids == s.ids; i++ {
+		if s.isOtherForm(sorted[i]) {
+			return true
+		}
+	}
+	return false
 }
 
 // isOtherForm reports whether two spans with the same ID are one span, but no copies.
 func (s span) isOtherForm(o span) bool {
 	const kindInternal = 1 // follows the unspecified kind
-	isCopy := s.start == o.start && s.kind == o.kind && s.service == o.service
-	return !isCopy && max(s.start, o.start)-min(s.start, o.start) < microsecond && max(s.kind, kindInternal) == max(o.kind, kindInternal)
+	return s != o && max(s.start, o.start)-min(s.start, o.start) < microsecond && max(s.kind, kindInternal) == max(o.kind, kindInternal)
 }
 
 // Close releases the caches.
@@ -80,22 +93,26 @@ func (f *Finder) Close() {
 
 // Find is an importer.Options.Exclude. It reads nothing if a start has nanoseconds, because OTLP has then kept the spans as
 // they were sent.
-func (f *Finder) Find(ctx context.Context, otlp []byte) (map[int]importer.Reason, error) {
+func (f *Finder) Find(ctx context.Context, otlp []byte, isWanted func(start uint64) bool) (map[int]importer.Reason, error) {
 	spans := spansIn(otlp)
-	if slices.ContainsFunc(spans, func(s span) bool { return s.start%microsecond != 0 }) {
+	if slices.ContainsFunc(spans, func(s sent) bool { return s.start%microsecond != 0 }) {
+		return nil, nil
+	}
+	wanted := slices.DeleteFunc(slices.Clone(spans), func(s sent) bool { return !isWanted(s.start) })
+	if len(wanted) == 0 {
 		return nil, nil
 	}
 	if err := f.open(ctx); err != nil {
 		return nil, err
 	}
-	stored, err := f.lookUp(ctx, spans)
+	stored, err := f.lookUp(ctx, wanted)
 	if err != nil {
 		return nil, fmt.Errorf("look for spans that Clew has received: %w", err)
 	}
 	out := map[int]importer.Reason{}
 	for i, s := range spans {
 		switch {
-		case slices.ContainsFunc(stored[s.spanID], s.isOtherForm), slices.ContainsFunc(f.unflushed[s.spanID], s.isOtherForm):
+		case s.hasOtherFormIn(stored), s.hasOtherFormIn(f.unflushed):
 			out[i] = importer.Received
 		case !f.UnseenFrom.IsZero() && s.end >= importer.Nanos(f.UnseenFrom):
 			out[i] = importer.Recent
@@ -127,7 +144,7 @@ func (f *Finder) open(ctx context.Context) error {
 }
 
 func (f *Finder) readWAL(ctx context.Context) error {
-	f.unflushed = map[spanID][]span{}
+	f.unflushed = []span{}
 	if _, err := os.Stat(f.WAL); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -135,7 +152,7 @@ func (f *Finder) readWAL(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = wal.Inspect(ctx, vfs.ReadOnly{}, f.WAL, func() { clear(f.unflushed) }, func(r wal.Record) error {
+	_, err = wal.Inspect(ctx, vfs.ReadOnly{}, f.WAL, func() { f.unflushed = f.unflushed[:0] }, func(r wal.Record) error {
 		if r.Kind == portionlog.KindRole {
 			return nil
 		}
@@ -145,16 +162,17 @@ func (f *Finder) readWAL(ctx context.Context) error {
 		}
 		otlp, err := s2.Decode(nil, p.Payload)
 		for _, s := range spansIn(otlp) {
-			f.unflushed[s.spanID] = append(f.unflushed[s.spanID], s)
+			f.unflushed = append(f.unflushed, s.span)
 		}
 		return err
 	})
+	slices.SortFunc(f.unflushed, byIDs)
 	return err
 }
 
-// lookUp returns what the blocks have of the traces of some spans, around their times.
-func (f *Finder) lookUp(ctx context.Context, spans []span) (map[spanID][]span, error) {
-	if f.blocks == nil || len(spans) == 0 {
+// lookUp returns what the blocks have of the traces of some spans, around their times. It is sorted byIDs.
+func (f *Finder) lookUp(ctx context.Context, spans []sent) (stored []span, err error) {
+	if f.blocks == nil {
 		return nil, nil
 	}
 	traces, first, last := map[trace.ID]bool{}, spans[0].start, spans[0].start
@@ -163,23 +181,36 @@ func (f *Finder) lookUp(ctx context.Context, spans []span) (map[spanID][]span, e
 	}
 	within := storage.TimeRange{Start: first - min(first, microsecond), End: last + microsecond}
 	sorted := slices.SortedFunc(maps.Keys(traces), func(a, b trace.ID) int { return bytes.Compare(a[:], b[:]) })
-	out := map[spanID][]span{}
-	for ids := range slices.Chunk(sorted, tracesAtOnce) {
-		err := f.blocks.LookUp(ctx, ids, within, func(t *trace.Trace) {
-			for i := range t.Spans {
-				s := decode(t.Service(&t.Spans[i]), t.Spans[i].Raw)
-				out[s.spanID] = append(out[s.spanID], s)
-			}
-		})
-		if err != nil {
-			return nil, err
+	add := func(t *trace.Trace) {
+		for i := range t.Spans {
+			s := &t.Spans[i]
+			stored = append(stored, spanOf(t.ID, s.ID, t.Service(s), s.Kind, s.Start))
 		}
 	}
-	return out, nil
+	for size := tracesAtOnce; len(sorted) > 0; {
+		ids := sorted[:min(size, len(sorted))]
+		switch err := f.blocks.LookUp(ctx, ids, within, add); {
+		case err == nil:
+			sorted = sorted[len(ids):]
+		case len(ids) == 1:
+			return nil, err
+		default: // they may be too large together
+			size = len(ids) / 2
+		}
+	}
+	slices.SortFunc(stored, byIDs)
+	return stored, nil
+}
+
+// sent is a span of a request.
+type sent struct {
+	span
+	trace trace.ID
+	end   uint64
 }
 
 // spansIn returns the spans of TracesData, in their order.
-func spansIn(otlp []byte) (spans []span) {
+func spansIn(otlp []byte) (spans []sent) {
 	trace.EachOccurrence(otlp, 1, func(resource []byte) {
 		service := trace.ServiceNameFromResource(resource)
 		trace.EachOccurrence(resource, 2, func(scope []byte) {
@@ -189,16 +220,16 @@ func spansIn(otlp []byte) (spans []span) {
 	return spans
 }
 
-func decode(service string, raw []byte) span {
+func decode(service string, raw []byte) (s sent) {
 	const traceIDField, spanIDField, kindField, startField, endField = 1, 2, 6, 7, 8
-	s := span{service: service}
+	var id trace.SpanID
 	for i := 0; i >= 0 && i < len(raw); {
 		var f trace.Field
 		switch f, i = trace.NextField(raw, i); f.Num {
 		case traceIDField:
 			copy(s.trace[:], f.Data)
 		case spanIDField:
-			copy(s.span[:], f.Data)
+			copy(id[:], f.Data)
 		case kindField:
 			s.kind = int32(f.Val)
 		case startField:
@@ -207,5 +238,6 @@ func decode(service string, raw []byte) span {
 			s.end = f.Val
 		}
 	}
+	s.span = spanOf(s.trace, id, service, s.kind, s.start)
 	return s
 }
