@@ -165,9 +165,10 @@ func (s *spanSearch) visit(ctx context.Context, ask *traceql.SearchRequest, skip
 		return nil, err
 	}
 	s.merge(&answer.Completeness.Completeness)
-	for rest := s.bestFirst(answer.Traces); len(rest) > 0; {
+	// The best candidates usually fill the page. If they do not, larger batches save round trips.
+	for rest, size := s.bestFirst(answer.Traces), min(s.wanted, tracesAtOnce); len(rest) > 0; size = min(2*size, tracesAtOnce) {
 		var batch []traceql.TraceMatch
-		for ; len(rest) > 0 && len(batch) < min(tracesAtOnce, s.wanted); rest = rest[1:] {
+		for ; len(rest) > 0 && len(batch) < size; rest = rest[1:] {
 			if m := rest[0].match; !skip[m.ID] && s.worthReading(m) {
 				batch = append(batch, *m)
 			}
