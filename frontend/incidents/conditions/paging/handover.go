@@ -104,7 +104,7 @@ func (h *Handover) tracedMessages(ctx context.Context, traces spans.Reader, envi
 	}
 	slices.SortFunc(ids, func(a, b trace.ID) int { return slices.Compare(a[:], b[:]) })
 	ids = slices.Compact(ids)
-	query = "{ " + spanfilter.AnyProducer() + " }"
+	query = fmt.Sprintf("{ %s && !(%s) }", spanfilter.AnyProducer(), traffic.OfServices(h.Services)) // they may send messages too
 	producers, err := traces.First(ctx, spans.Selection{Query: query, Within: timeRange(from-hour, to+1), Sample: spans.ByID(ids), Page: len(ids), SpansOfTrace: 1})
 	if err != nil {
 		return 0, 0, err
