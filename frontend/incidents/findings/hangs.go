@@ -18,6 +18,19 @@ import (
 // maxNamedPods limits those that a cause names.
 const maxNamedPods = 5
 
+// earlierHangs returns the conditions of the hangs that have ended before the newest judgement, each once.
+func (f *finder) earlierHangs() (hangs []*paging.Condition) {
+	for _, c := range f.allPaging() {
+		overlaps := func(o *paging.Condition) bool {
+			return o.Key == c.Key && o.Hang != nil && o.Since <= c.Last && c.Since <= o.Last
+		}
+		if c.Hang != nil && !c.IsFiring() && !slices.ContainsFunc(slices.Concat(f.judged.Conditions, hangs), overlaps) {
+			hangs = append(hangs, c)
+		}
+	}
+	return hangs
+}
+
 // blameHang moves the finding for a condition from its entry to the place in which its requests hang.
 func (f *finder) blameHang(p *Finding, hang *paging.Hang) {
 	blamed, dependency := cmp.Or(hang.Callee, hang.Service), rollups.Node{}

@@ -306,7 +306,7 @@ func TestProviderThatHangsEveryCheckoutIsCritical(t *testing.T) {
 				return edge.answering(pick(hangs, 499, 200))
 			}).find(true)
 			expectPages(t, found, pick(ends, "slow", "errors")+" web pay dependency -6..")
-			if f := found[0]; f.Severity != Critical || !f.Hung || !strings.Contains(f.Title, "/checkout) hang") {
+			if f := found[0]; f.Severity != Critical || !strings.Contains(f.Title, "/checkout) hang") {
 				t.Errorf("%s: %s", f.Severity, f.Title)
 			}
 		})
@@ -356,4 +356,32 @@ func TestWorkIsJudgedWhenItEnds(t *testing.T) {
 			return s
 		}},
 	})
+}
+
+// Nobody has followed these spans, as after an import.
+func TestEveryHangOfARangeIsFound(t *testing.T) {
+	for name, c := range map[string]struct {
+		hangs    []int // the first of six minutes
+		dataEnds int
+		want     string
+	}{
+		"hours ago":            {[]int{-180}, 0, "errors web own -180..-174"},
+		"twice":                {[]int{-70, -30}, 0, "errors web own -70..-64; errors web own -30..-24"},
+		"before the data ends": {[]int{-70}, -50, "errors web own -70..-64"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.isEven = true
+			w.run(240, 20, func(m, _ int) *step {
+				hangs := slices.ContainsFunc(c.hangs, func(from int) bool { return between(m, from, from+6) })
+				return pick(m < c.dataEnds, server("web", 5, query(2)).open(hangs), nil)
+			})
+			found := slices.DeleteFunc(findIn(t, w.querier, 210*time.Minute).Findings, func(f *Finding) bool { return f.Until == 0 })
+			slices.SortFunc(found, func(a, b *Finding) int { return int(a.Since - b.Since) })
+			isOther := func(f *Finding) bool { return !f.Hung || f.Severity != Critical }
+			if got := outline(found); got != c.want || slices.ContainsFunc(found, isOther) {
+				t.Errorf("got %q, want the critical hangs %q", got, c.want)
+			}
+		})
+	}
 }

@@ -156,7 +156,7 @@ type draft struct {
 func (f *finder) addProvisional(ctx context.Context, groups []*ranked) {
 	var drafts []*draft
 	reads := 0
-	for _, c := range worstFirst(f.judged.Conditions) {
+	for _, c := range worstFirst(slices.Concat(f.judged.Conditions, f.earlierHangs())) {
 		from, isUnexplained := f.unexplainedFrom(c, groups)
 		if !isUnexplained || f.hasNoRequests(c) && f.isTemporary(ctx) {
 			continue

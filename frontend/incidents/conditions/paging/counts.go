@@ -47,8 +47,8 @@ type Entry struct {
 	// isPart is set if the sum of its service includes the entry. The sum has the conditions of those in ofParts.
 	isPart  bool
 	ofParts []*Condition
-	// hung is the latest fall whose missing requests hang, or nil.
-	hung *suspect
+	// hung has the falls whose missing requests hang.
+	hung []*suspect
 	// discount is set while an excuse is tried. See excuses.go.
 	discount *discount
 }

@@ -2,6 +2,7 @@ package paging
 
 import (
 	"math"
+	"slices"
 
 	"github.com/clewtrace/clew/frontend/incidents/conditions/tally"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -22,18 +23,31 @@ type Fall struct {
 // clarity is higher for a fall that chance explains less.
 func (f *Fall) clarity() float64 { return f.Share * f.Share * f.Usual * float64(f.To-f.From) }
 
-// newFall returns the clearest fall, if it begins in a minute or later, and lasts up to another. Chance must not explain
-// it, because traces are read for it.
-func (e *Entry) newFall(earliest, reaching int) (best *Fall) {
+// newFalls returns the falls in the minutes [earliest, end) that last up to reaching: the clearest first, and then those in
+// which most requests are missing. Needed by TestEveryHangOfARangeIsFound.
+func (e *Entry) newFalls(earliest, reaching, end int) []*Fall {
+	clearest := e.newFall(earliest, reaching, end)
+	if clearest == nil {
+		return nil
+	}
+	if clearest.Share < outageShare { // a deep one is nearly always clearer
+		return []*Fall{clearest}
+	}
+	others := slices.Concat(e.newFalls(earliest, reaching, e.index(clearest.From)-minPause), e.newFalls(e.index(clearest.To)+minPause, reaching, end))
+	return append([]*Fall{clearest}, slices.DeleteFunc(others, func(f *Fall) bool { return f.Share < outageShare })...)
+}
+
+// newFall returns the clearest of those falls, or nil. Chance must not explain it, because traces are read for it.
+func (e *Entry) newFall(earliest, reaching, end int) (best *Fall) {
 	born := e.firstRequest() + 1 // that minute is incomplete
 	clearest := countSigmas
-	for from := max(earliest, born+minWatched); from+2 <= e.running(); from++ {
+	for from := max(earliest, born+minWatched); from+2 <= end; from++ {
 		first := max(from-recentMinutes, born)
 		if average := e.sum(first, from, requests) / float64(from-first); !e.mayFall(from, average) {
 			continue
 		}
 		usual, variance := e.usualRequests(first, from)
-		for to := from + 2; to <= min(from+comparedMinutes, e.settled(from)); to++ {
+		for to := from + 2; to <= min(from+comparedMinutes, e.settled(from), end); to++ {
 			n := float64(to - from)
 			missing := n*usual - e.sum(from, to, requests)
 			sigmas := missing / math.Sqrt(variance*n*(1+n/float64(from-first)))
@@ -47,7 +61,8 @@ func (e *Entry) newFall(earliest, reaching int) (best *Fall) {
 		return nil
 	}
 	best.From -= rollups.Minute(e.lowMinutes(best, e.index(best.From)-1, max(earliest-1, born)-1, -1))
-	if best = e.extended(best); e.index(best.From) < earliest || e.index(best.To) < reaching {
+	best.To = min(e.extended(best).To, e.minute(end))
+	if e.index(best.From) < earliest || e.index(best.To) < reaching {
 		return nil
 	}
 	return best
@@ -119,9 +134,10 @@ func (e *Entry) extended(f *Fall) *Fall {
 }
 
 // lowMinutes goes from a minute towards an end, and returns how many minutes are together more like a fall than usual.
+// What lies beyond comparedMinutes of usual traffic is another fall.
 func (e *Entry) lowMinutes(f *Fall, first, end, step int) (n int) {
 	var lacking, most float64
-	for i := first; (end-i)*step > 0; i += step {
+	for i := first; (end-i)*step > 0 && (i-first)*step-n < comparedMinutes; i += step {
 		lacking += f.Usual*(1-f.Share/2) - e.Minutes[i].Calls
 		if lacking > most {
 			most = lacking

@@ -64,9 +64,7 @@ type suspect struct {
 func (j *judge) addHangs(ctx context.Context, entries []*Entry) {
 	var suspects []*suspect
 	for _, e := range entries {
-		if s := j.suspectOf(e); s != nil {
-			suspects = append(suspects, s)
-		}
+		suspects = append(suspects, j.suspectsOf(e)...)
 	}
 	slices.SortStableFunc(suspects, func(a, b *suspect) int {
 		return cmp.Or(cmpbool.FalseFirst(a.known == nil, b.known == nil), cmp.Compare(b.fall.clarity(), a.fall.clarity()))
@@ -90,7 +88,7 @@ func (j *judge) addHangs(ctx context.Context, entries []*Entry) {
 			s.hang.Callers = j.survey.callersOf(s.node())
 			s.hang.Stalled = j.survey.stalledBy(s.Service, s.hang.Service.Name, s.hang.Callee.Name)
 			s.addHung(s.fall)
-			s.hung = s
+			s.hung = append(s.hung, s)
 		}
 	}
 }
@@ -117,8 +115,8 @@ func (s *suspect) beginAt(from rollups.Minute) {
 // IsNear reports whether two things may have begun together, if counts by the minute date them.
 func IsNear(a, b rollups.Minute) bool { return max(a, b)-min(a, b) < minPause }
 
-// suspectOf returns the latest fall of an entry, or nil. It counts the hung requests of the known ones before that.
-func (j *judge) suspectOf(e *Entry) *suspect {
+// suspectsOf returns the new falls of an entry, or else its latest. It counts the hung requests of the known ones before.
+func (j *judge) suspectsOf(e *Entry) (suspects []*suspect) {
 	if e.Type != Operation && e.Type != Service {
 		return nil
 	}
@@ -138,29 +136,31 @@ func (j *judge) suspectOf(e *Entry) *suspect {
 			earliest = max(earliest, e.index(c.Fall.To))
 		}
 	}
-	var fall *Fall
 	if !e.Partial {
 		if latest != nil && latest.From+day > j.To && e.extended(latest).To > latest.To {
-			return &suspect{Entry: e, fall: e.extended(latest), known: latest}
+			return []*suspect{{Entry: e, fall: e.extended(latest), known: latest}}
 		}
-		fall = e.newFall(earliest, unjudged)
+		for _, fall := range e.newFalls(earliest, unjudged, e.running()) {
+			suspects = append(suspects, &suspect{Entry: e, fall: fall})
+		}
 	}
 	switch {
-	case fall != nil && latest != nil:
+	case latest == nil:
+	case suspects == nil:
+		return []*suspect{{Entry: e, fall: latest, known: latest}}
+	default:
 		e.addHung(latest)
-		return &suspect{Entry: e, fall: fall}
-	case fall != nil || latest != nil:
-		return &suspect{Entry: e, fall: cmp.Or(fall, latest), known: latest}
 	}
-	return nil
+	return suspects
 }
 
 // noteHang gives a condition the fall whose requests it counts, and their place if they are most of its harm.
 func (e *Entry) noteHang(c *Condition) {
-	s := e.hung
-	if s == nil || c.Signal != Failed || c.Last < s.fall.From || c.Since >= s.fall.To {
+	at := slices.IndexFunc(e.hung, func(s *suspect) bool { return c.Last >= s.fall.From && c.Since < s.fall.To })
+	if at < 0 || c.Signal != Failed {
 		return
 	}
+	s := e.hung[at]
 	c.Fall = s.fall
 	if all := c.During(max(c.Onset(), s.fall.From), c.Last+1); all.Hangs() && 2*all.Hung >= s.fall.Share*all.Requests {
 		c.Hang = s.hang
