@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"runtime"
 	"strings"
 	"syscall"
 
@@ -35,6 +36,8 @@ import (
 //go:generate go test -count=1 -run "^(TestReference|TestReasons|TestMetrics)$" . -update
 
 func main() {
+	// The default of 512 KiB costs a few percent of the CPU of queries. A heap that is worth a profile has enough samples.
+	runtime.MemProfileRate = 2 << 20
 	if os.Getenv("GRPC_GO_LOG_SEVERITY_LEVEL") == "" { // otherwise the user wants gRPC's own log
 		grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, libraryLog{}))
 	}
