@@ -83,7 +83,7 @@ export function cardLinks(finding: Finding, shown: TimeRange): Link[] {
   if (subject.of === 'dependency' && !isOpen(subject)) main.push({ text: `Open ${nameInText(subject.name)}`, to: subjectHref(subject, 'overview', environmentOf(f), around) });
   if (isSlowdown && f.query) main.push({ text: 'Breakdown', to: rangeHref('/breakdown', breakdownParams(f), during) });
   // Calls that have not reached a service are not among its errors.
-  if (main.length === 0 && f.kind === 'errors' && f.origin !== 'wait') main.push({ text: 'View errors', to: subjectHref(subject, 'errors', environmentOf(f), around) });
+  if (main.length === 0 && wordsOf(f).word === 'failed' && f.origin !== 'wait') main.push({ text: 'View errors', to: subjectHref(subject, 'errors', environmentOf(f), around) });
   const hasService = f.service && !isOfAllServices(f);
   if (main.length === 0 && !(hasService && isOpen(subject))) main.push({ text: hasService ? `Open ${nameInText(blamedService(f).name)}` : 'Open all services', to: subjectHref(hasService ? subject : undefined, 'overview', environmentOf(f), around) });
   const alert = !f.alerted && findingAlertHref(finding);

@@ -1,1 +1,0 @@
-import{Ro as e}from"./index-CIwXgmOY.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};
