@@ -37,22 +37,23 @@ func (d *Distributor) NewZipkinHandler() http.Handler {
 	return mux
 }
 
-// zipkinSignal is spans among which may be late parts.
-var zipkinSignal = new(*spansSignal)
-
-// pushLateParts stores the late parts of a request as log records, takes them out of it, and returns their number. If the
-// tenant's records cannot take them all, they stay spans: a count that is too high is better than a loss.
-func (d *Distributor) pushLateParts(ctx context.Context, id tenant.ID, req *otlpjson.Request) int {
-	spans, records, err := formats.TakeLateParts(req.OTLP, &req.Unread)
-	if err != nil || records == nil {
-		return 0
+// pushWithLateParts stores the late parts of a request as log records. They go last, because the retry of a refused request
+// would repeat them. If some records are not kept, the parts become spans: a count that is too high is better than a loss.
+func (d *Distributor) pushWithLateParts(ctx context.Context, id tenant.ID, req *otlpjson.Request, mem *reservation) (out Outcome, err error) {
+	var late formats.LateParts
+	if req.OTLP, late, err = formats.TakeLateParts(req.OTLP, &req.Unread); err != nil {
+		return out, err
 	}
-	out, err := d.Push(ctx, id.Logs(), records)
-	if err != nil || out.DroppedSpans() > 0 {
-		return 0
+	if out, err = d.push(ctx, id, *req, mem); err != nil || late.Records == nil {
+		return out, err
 	}
-	req.OTLP = spans
-	return out.Spans
+	parts, err := d.Push(ctx, id.Logs(), late.Records)
+	if err != nil || parts.DroppedSpans() > 0 {
+		parts, err = d.push(ctx, id, otlpjson.Request{OTLP: late.Spans}, mem)
+	}
+	out.Spans += parts.Spans
+	out.Dropped = addCounts(out.Dropped, parts.Dropped)
+	return out, err
 }
 
 // receiverOf returns a handler that selects a translation by media type.

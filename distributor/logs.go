@@ -37,11 +37,14 @@ type signal struct {
 	storedIn func(tenant.ID) tenant.ID
 	ofJSON   translation
 	response func(*Outcome) proto.Message
+	// hasLateParts is set for the spans of Zipkin, which are translated to OTLP.
+	hasLateParts bool
 }
 
 var (
-	spansSignal = &signal{func(id tenant.ID) tenant.ID { return id }, ofJSON, func(o *Outcome) proto.Message { return o.response() }}
-	logsSignal  = &signal{tenant.ID.Logs, otlpjson.ReadLogs, logsResponse}
+	spansSignal  = &signal{storedIn: func(id tenant.ID) tenant.ID { return id }, ofJSON: ofJSON, response: func(o *Outcome) proto.Message { return o.response() }}
+	logsSignal   = &signal{storedIn: tenant.ID.Logs, ofJSON: otlpjson.ReadLogs, response: logsResponse}
+	zipkinSignal = &signal{storedIn: spansSignal.storedIn, hasLateParts: true}
 )
 
 // filters are the reasons for which Clew leaves out records as it is configured to. Only the metrics count those.

@@ -34,13 +34,13 @@ func (d *Distributor) receive(r *http.Request, of *signal, t translation) (Outco
 		d.buffers.Put(buf)
 		return Outcome{}, err
 	}
-	late := 0
-	if of == zipkinSignal {
-		late = d.pushLateParts(r.Context(), id, &req)
+	var out Outcome
+	if of.hasLateParts {
+		out, err = d.pushWithLateParts(r.Context(), id, &req, mem)
+	} else {
+		out, err = d.push(r.Context(), id, req, mem)
 	}
-	out, err := d.push(r.Context(), id, req, mem)
 	d.buffers.Put(buf) // deliberately skipped after a panic
-	out.Spans += late
 	if err == nil {
 		d.reportTranslation(id, &req, &out)
 	}

@@ -2,10 +2,12 @@ package formats
 
 import (
 	"bytes"
+	"errors"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/plog"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/clewtrace/clew/distributor/lenient"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
@@ -17,48 +19,72 @@ import (
 // lateText is the body of the log record that stands for a late part.
 const lateText = "Late part of a Zipkin span"
 
-// TakeLateParts splits the translation of a Zipkin request into its late parts, as a request with log records, and its
-// other spans. records is nil if it has no late part.
-func TakeLateParts(otlp []byte, report *lenient.Report) (spans, records []byte, err error) {
+// LateParts has the late parts of a request in two forms, which are both OTLP requests. They are empty if there is none.
+type LateParts struct{ Spans, Records []byte }
+
+// TakeLateParts splits the translation of a Zipkin request into its late parts and its other spans. It decodes one
+// resource at a time.
+func TakeLateParts(otlp []byte, report *lenient.Report) (others []byte, late LateParts, err error) {
 	if !bytes.Contains(otlp, []byte(noStart)) {
-		return otlp, nil, nil
+		return otlp, late, nil
 	}
-	td, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(otlp)
-	if err != nil {
-		return nil, nil, err
-	}
-	logs := plog.NewLogs()
-	for _, rs := range td.ResourceSpans().All() {
-		for _, ss := range rs.ScopeSpans().All() {
-			if taken := takeFrom(ss.Spans(), report); taken.Len() > 0 {
-				source := logs.ResourceLogs().AppendEmpty()
-				rs.Resource().CopyTo(source.Resource())
-				scope := source.ScopeLogs().AppendEmpty()
-				ss.Scope().CopyTo(scope.Scope())
-				taken.MoveAndAppendTo(scope.LogRecords())
-			}
+	for len(otlp) > 0 && err == nil {
+		_, _, size := protowire.ConsumeField(otlp)
+		if size < 0 {
+			return nil, late, protowire.ParseError(size)
 		}
+		resource := otlp[:size]
+		if otlp = otlp[size:]; bytes.Contains(resource, []byte(noStart)) {
+			resource, err = late.takeFrom(resource, report)
+		}
+		others = append(others, resource...)
 	}
-	if logs.LogRecordCount() == 0 {
-		return otlp, nil, nil
-	}
-	if spans, err = new(ptrace.ProtoMarshaler).MarshalTraces(td); err == nil {
-		records, err = new(plog.ProtoMarshaler).MarshalLogs(logs)
-	}
-	return spans, records, err
+	return others, late, err
 }
 
-func takeFrom(spans ptrace.SpanSlice, report *lenient.Report) plog.LogRecordSlice {
-	records := plog.NewLogRecordSlice()
-	spans.RemoveIf(func(s ptrace.Span) bool {
-		if _, isUndated := s.Attributes().Get(noStart); !isUndated || s.Name() != "" {
-			return false
+// takeFrom returns a request with one resource without its late parts.
+func (l *LateParts) takeFrom(otlp []byte, report *lenient.Report) ([]byte, error) {
+	others, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(otlp)
+	if err != nil {
+		return nil, err
+	}
+	parts := ptrace.NewTraces()
+	others.CopyTo(parts)
+	for _, ss := range parts.ResourceSpans().At(0).ScopeSpans().All() {
+		ss.Spans().RemoveIf(func(s ptrace.Span) bool { return !isLatePart(s) })
+	}
+	if parts.SpanCount() == 0 {
+		return otlp, nil
+	}
+	for _, ss := range others.ResourceSpans().At(0).ScopeSpans().All() {
+		ss.Spans().RemoveIf(isLatePart)
+	}
+	spans, spansErr := new(ptrace.ProtoMarshaler).MarshalTraces(parts)
+	records, recordsErr := new(plog.ProtoMarshaler).MarshalLogs(recordsOf(parts.ResourceSpans().At(0), report))
+	l.Spans, l.Records = append(l.Spans, spans...), append(l.Records, records...)
+	otlp, err = new(ptrace.ProtoMarshaler).MarshalTraces(others)
+	return otlp, errors.Join(err, spansErr, recordsErr)
+}
+
+func isLatePart(s ptrace.Span) bool {
+	_, isUndated := s.Attributes().Get(noStart)
+	return isUndated && s.Name() == ""
+}
+
+// recordsOf converts and reports some late parts. It takes their attributes.
+func recordsOf(parts ptrace.ResourceSpans, report *lenient.Report) plog.Logs {
+	logs := plog.NewLogs()
+	source := logs.ResourceLogs().AppendEmpty()
+	parts.Resource().CopyTo(source.Resource())
+	for _, ss := range parts.ScopeSpans().All() {
+		scope := source.ScopeLogs().AppendEmpty()
+		ss.Scope().CopyTo(scope.Scope())
+		for _, s := range ss.Spans().All() {
+			report.Add(reasons.NoTimestamp, "a part of span %s has no name either", s.SpanID())
+			appendRecords(scope.LogRecords(), s)
 		}
-		report.Add(reasons.NoTimestamp, "a part of span %s has no name either", s.SpanID())
-		appendRecords(records, s)
-		return true
-	})
-	return records
+	}
+	return logs
 }
 
 // appendRecords appends a record for a late part, and one for each of its events. It takes their attributes.

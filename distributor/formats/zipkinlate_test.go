@@ -51,7 +51,7 @@ func TestLatePartsBecomeRecords(t *testing.T) {
 		for _, s := range spansOf(t, others) {
 			spans = append(spans, fmt.Sprintf("%s %d %d", s.Name(), s.StartTimestamp(), s.EndTimestamp()))
 		}
-		for _, source := range must(new(plog.ProtoUnmarshaler).UnmarshalLogs(late)).ResourceLogs().All() {
+		for _, source := range must(new(plog.ProtoUnmarshaler).UnmarshalLogs(late.Records)).ResourceLogs().All() {
 			for _, r := range source.ScopeLogs().At(0).LogRecords().All() {
 				records = append(records, fmt.Sprintf("%v %s %d %s %q %v", source.Resource().Attributes().AsRaw()["service.name"],
 					r.SpanID().String()[14:], r.Timestamp(), r.SeverityNumber(), r.Body().Str(), r.Attributes().AsRaw()))
