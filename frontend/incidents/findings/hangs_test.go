@@ -365,9 +365,11 @@ func TestEveryHangOfARangeIsFound(t *testing.T) {
 		dataEnds int
 		want     string
 	}{
-		"hours ago":            {[]int{-180}, 0, "errors web own -180..-174"},
-		"twice":                {[]int{-70, -30}, 0, "errors web own -70..-64; errors web own -30..-24"},
-		"before the data ends": {[]int{-70}, -50, "errors web own -70..-64"},
+		"hours ago":                      {[]int{-180}, 0, "errors web own -180..-174"},
+		"as the newest judgement begins": {[]int{-136, -130, -124, -118}, 0, "errors web own -136..-112"},
+		"after a clearer one":            {[]int{-131, -125, -30}, 0, "errors web own -131..-119; errors web own -30..-24"},
+		"twice":                          {[]int{-70, -30}, 0, "errors web own -70..-64; errors web own -30..-24"},
+		"before the data ends":           {[]int{-70}, -50, "errors web own -70..-64"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)

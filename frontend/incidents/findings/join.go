@@ -99,6 +99,9 @@ func (f *finder) judgeStarts(ctx context.Context, fl *fleet, conditions []*condi
 		w.to = min(w.to+explainedMinutes, w.from+judgedMinutes/2, f.judged.to)
 		isJudged := slices.ContainsFunc(f.earlier, func(j *Judgement) bool { return j.from <= w.from && w.to <= j.to })
 		isRecent := w.from+judgedMinutes >= f.judged.from && (e.ongoing || fl.line.minute(e.to) > f.judged.from)
+		if e.isFall() && !f.request.IsBackground { // only a judgement that has the start of a fall can tell that it hangs
+			isRecent = isRecent && (e.ongoing || w.from >= f.judged.from)
+		}
 		mayFire := !e.aside && !e.suspect && e.as != Creep
 		hasSeverity := isRecent || isJudged || isKnown
 		if !mayFire || hasSeverity {

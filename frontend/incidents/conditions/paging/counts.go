@@ -47,7 +47,7 @@ type Entry struct {
 	// isPart is set if the sum of its service includes the entry. The sum has the conditions of those in ofParts.
 	isPart  bool
 	ofParts []*Condition
-	// hung has the falls whose missing requests hang.
+	// hung has the falls whose missing requests hang, the latest first.
 	hung []*suspect
 	// discount is set while an excuse is tried. See excuses.go.
 	discount *discount

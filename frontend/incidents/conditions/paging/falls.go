@@ -23,22 +23,28 @@ type Fall struct {
 // clarity is higher for a fall that chance explains less.
 func (f *Fall) clarity() float64 { return f.Share * f.Share * f.Usual * float64(f.To-f.From) }
 
-// newFalls returns the falls in the minutes [earliest, end) that last up to reaching: the clearest first, and then those in
-// which most requests are missing. Needed by TestEveryHangOfARangeIsFound.
+// newFalls returns the falls in the minutes [earliest, end) that last up to reaching: the clearest, and others that are
+// very clear. Needed by TestEveryHangOfARangeIsFound.
 func (e *Entry) newFalls(earliest, reaching, end int) []*Fall {
-	clearest := e.newFall(earliest, reaching, end)
+	clearest := e.newFall(earliest, end)
 	if clearest == nil {
 		return nil
 	}
-	if clearest.Share < outageShare { // a deep one is nearly always clearer
-		return []*Fall{clearest}
+	isFaint := func(f *Fall) bool { return f.clarity() < 2*countSigmas*countSigmas }
+	var falls []*Fall
+	if !isFaint(clearest) {
+		before := e.newFalls(earliest, reaching, e.index(clearest.From)-minPause)
+		falls = slices.DeleteFunc(append(before, e.newFalls(e.index(clearest.To)+minPause, reaching, end)...), isFaint)
 	}
-	others := slices.Concat(e.newFalls(earliest, reaching, e.index(clearest.From)-minPause), e.newFalls(e.index(clearest.To)+minPause, reaching, end))
-	return append([]*Fall{clearest}, slices.DeleteFunc(others, func(f *Fall) bool { return f.Share < outageShare })...)
+	if e.index(clearest.From) >= earliest && e.index(clearest.To) >= reaching {
+		falls = append(falls, clearest)
+	}
+	return falls
 }
 
-// newFall returns the clearest of those falls, or nil. Chance must not explain it, because traces are read for it.
-func (e *Entry) newFall(earliest, reaching, end int) (best *Fall) {
+// newFall returns the clearest fall in the minutes [earliest, end), or nil. It may have begun in the minute before. Chance
+// must not explain it, because traces are read for it.
+func (e *Entry) newFall(earliest, end int) (best *Fall) {
 	born := e.firstRequest() + 1 // that minute is incomplete
 	clearest := countSigmas
 	for from := max(earliest, born+minWatched); from+2 <= end; from++ {
@@ -60,11 +66,9 @@ func (e *Entry) newFall(earliest, reaching, end int) (best *Fall) {
 	if best == nil {
 		return nil
 	}
-	best.From -= rollups.Minute(e.lowMinutes(best, e.index(best.From)-1, max(earliest-1, born)-1, -1))
-	best.To = min(e.extended(best).To, e.minute(end))
-	if e.index(best.From) < earliest || e.index(best.To) < reaching {
-		return nil
-	}
+	// What lies beyond comparedMinutes of usual traffic is another fall.
+	best.From -= rollups.Minute(e.lowMinutes(best, e.index(best.From)-1, max(earliest-1, born)-1, -1, comparedMinutes))
+	best.To = min(e.extended(best, comparedMinutes).To, e.minute(end))
 	return best
 }
 
@@ -126,18 +130,17 @@ func (e *Entry) longMinutes(before int) int {
 	return (e.running() - e.settled(before)) * orphanFactor / 2
 }
 
-// extended returns a fall with the later minutes that belong to it.
-func (e *Entry) extended(f *Fall) *Fall {
+// extended returns a fall with the later minutes that belong to it, across pauses of less than some minutes.
+func (e *Entry) extended(f *Fall, pause int) *Fall {
 	longer := *f
-	longer.To += rollups.Minute(e.lowMinutes(f, max(e.index(f.To), 0), e.settled(e.index(f.From)), 1))
+	longer.To += rollups.Minute(e.lowMinutes(f, max(e.index(f.To), 0), e.settled(e.index(f.From)), 1, pause))
 	return &longer
 }
 
 // lowMinutes goes from a minute towards an end, and returns how many minutes are together more like a fall than usual.
-// What lies beyond comparedMinutes of usual traffic is another fall.
-func (e *Entry) lowMinutes(f *Fall, first, end, step int) (n int) {
+func (e *Entry) lowMinutes(f *Fall, first, end, step, pause int) (n int) {
 	var lacking, most float64
-	for i := first; (end-i)*step > 0 && (i-first)*step-n < comparedMinutes; i += step {
+	for i := first; (end-i)*step > 0 && (i-first)*step-n < pause; i += step {
 		lacking += f.Usual*(1-f.Share/2) - e.Minutes[i].Calls
 		if lacking > most {
 			most = lacking

@@ -17,7 +17,7 @@ func TestChanceSeldomMakesAFall(t *testing.T) {
 			falls := 0
 			for now := hour; now < minutes; now++ {
 				e := &Entry{First: all.minute(now - hour), Minutes: all.Minutes[now-hour : now+1]}
-				if e.newFall(e.running()-1-comparedMinutes, e.running()-1, e.running()) != nil {
+				if len(e.newFalls(e.running()-1-comparedMinutes, e.running()-1, e.running())) > 0 {
 					falls++
 				}
 			}
@@ -33,7 +33,7 @@ func TestChanceSeldomMakesAFall(t *testing.T) {
 func TestFallIsFoundAndDated(t *testing.T) {
 	right := eachSeed(t, seeds, func(rng *rand.Rand, _ float64) bool {
 		e := countsOf(rng, Key{Type: Operation}, hour+4, 1, between(shape{perMinute: 180}, shape{perMinute: 120}, hour, day))
-		f := e.newFall(hour-thinMinutes, hour, e.running())
+		f := e.newFall(hour-thinMinutes, e.running())
 		return f != nil && IsNear(f.From, e.minute(hour)) && f.To == e.minute(e.running())
 	})
 	if right < seeds*95/100 {

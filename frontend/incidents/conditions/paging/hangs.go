@@ -78,6 +78,7 @@ func (j *judge) addHangs(ctx context.Context, entries []*Entry) {
 			j.Unread = cmp.Or(j.Unread, s.err)
 		}
 	}
+	slices.SortStableFunc(suspects, func(a, b *suspect) int { return cmp.Compare(b.fall.From, a.fall.From) })
 	for _, s := range suspects {
 		if s.hang == nil { // a known hang keeps the minutes that it had, and must not end while it may go on
 			s.Partial = s.Partial || s.err != nil && s.known != nil && s.fall.To > s.known.To
@@ -137,8 +138,8 @@ func (j *judge) suspectsOf(e *Entry) (suspects []*suspect) {
 		}
 	}
 	if !e.Partial {
-		if latest != nil && latest.From+day > j.To && e.extended(latest).To > latest.To {
-			return []*suspect{{Entry: e, fall: e.extended(latest), known: latest}}
+		if latest != nil && latest.From+day > j.To && e.extended(latest, day).To > latest.To {
+			return []*suspect{{Entry: e, fall: e.extended(latest, day), known: latest}}
 		}
 		for _, fall := range e.newFalls(earliest, unjudged, e.running()) {
 			suspects = append(suspects, &suspect{Entry: e, fall: fall})
