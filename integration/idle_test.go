@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -158,9 +159,16 @@ func TestIdleCostsNothing(t *testing.T) {
 	harness.AwaitRing(t, "p0 ACTIVE, p1 ACTIVE", o.all...)
 	o.spans()
 	watch := effort.Rounds(t, 15*time.Second, 15*time.Second, 5*time.Minute)
-	most := max(idleRequests, int(idleRequests*watch/time.Minute))
 	before := o.byOperation()
 	n := o.in(watch)
+	// Jobs that run every minute or two can all fall into a short window. Only their whole period shows the rate.
+	if rest := 2*time.Minute - watch; rest > 0 && slices.Max(n) > idleRequests {
+		for i, more := range o.in(rest) {
+			n[i] += more
+		}
+		watch += rest
+	}
+	most := max(idleRequests, int(idleRequests*watch/time.Minute))
 	t.Logf("%d tenants, requests in %v: %v", idleTenants, watch, n)
 	for i, n := range n {
 		if n > most {
