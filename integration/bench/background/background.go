@@ -43,7 +43,7 @@ type measured struct {
 
 // Run compares the CPU of findings in the background with that of the binary of -against, at the default
 // intervals. All servers get their spans at the same time. Those that compute no findings show what to subtract.
-// Against release 0.4.0, no ratio may exceed 1.25.
+// Against release 0.6.0, no ratio may exceed 1.
 func Run(l *harness.Rig, out io.Writer) error {
 	if l.Against == "" {
 		return errors.New("name the binary to compare with: -against BINARY")
@@ -157,6 +157,7 @@ func trafficOf(l *harness.Rig, to *harness.Server, environment int) harness.Traf
 func (m *measured) send(ctx context.Context, l *harness.Rig, environment int, fault loadgen.Fault) error {
 	t := trafficOf(l, m.Server, environment)
 	t.Sequel, t.Rate = 1, rate
+	t.BatchTimeout = 5 * time.Second // as in the SDKs
 	t.Spans = int64(rate * (warmUp + window + time.Minute).Seconds())
 	if environment == 0 {
 		t.Faults = []loadgen.Fault{fault}

@@ -68,7 +68,9 @@ type Traffic struct {
 	Rate  float64 // spans per second; 0 means as fast as possible
 	// PerRequest is how many spans a full request has, 500 if it is 0.
 	PerRequest int
-	Watch      func(*loadgen.Span)
+	// BatchTimeout, if set, is how long a request waits to become full. At a low rate that would take minutes.
+	BatchTimeout time.Duration
+	Watch        func(*loadgen.Span)
 	// Whole disables traces in which some spans arrive minutes late.
 	Whole bool
 	// Port receives the spans, and defaults to PortOTLPGRPC. Headers are sent with each request.
@@ -109,6 +111,7 @@ func (r *Rig) Config(t *Traffic) loadgen.Config {
 	cfg.Seed, cfg.Spans, cfg.Watch = t.Seed, t.Spans, t.Watch
 	cfg.Environment, cfg.Sequel, cfg.Faults = t.Environment, t.Sequel, t.Faults
 	cfg.Fleet = t.System
+	cfg.BatchTimeout = t.BatchTimeout
 	if t.IDsInNames > 0 {
 		cfg.IDsInNames, cfg.IDsWithoutRoute = t.IDsInNames, 0.5
 	}
