@@ -182,6 +182,8 @@ type hangCheck struct {
 	before, during minutes
 	// hasSilentPod is set once a check has found one in the entry, and lacksOrphans if it has found hardly any at all.
 	hasSilentPod, lacksOrphans bool
+	// counted has what readPods has read, because a second check needs most of the same minutes.
+	counted map[minutes][]rollups.Series
 }
 
 // whole returns during without the first minute of the fall, which is a mix.
@@ -203,7 +205,7 @@ func (j *judge) hangOf(ctx context.Context, s *suspect) (*Hang, error) {
 		defer func(began time.Time) { j.hangTime += time.Since(began) }(time.Now())
 	}
 	f := s.fall
-	h := &hangCheck{judge: j, suspect: s, services: j.survey.calleesOf([]string{s.Service})}
+	h := &hangCheck{judge: j, suspect: s, services: j.survey.calleesOf([]string{s.Service}), counted: map[minutes][]rollups.Series{}}
 	h.before = minutes{f.From - 1 - thinMinutes, f.From - 1}
 	h.during = minutes{max(f.From+1, f.To-thinMinutes-rollups.Minute(s.longMinutes(s.index(f.From)))), f.To}
 	isTotal := s.sum(s.index(h.during.from), s.index(f.To), requests) <= leftShare*f.Usual*h.during.length()

@@ -69,9 +69,13 @@ func (h *hangCheck) readPods(ctx context.Context) (podCounts, error) {
 	during := h.whole()
 	earlier := minutes{h.before.from - thinMinutes, h.before.from}
 	for _, in := range []minutes{earlier, h.before, during} {
-		series, err := h.countPods(ctx, h.services, in, uint32(in.length()))
-		if err != nil {
-			return nil, err
+		series, isCounted := h.counted[in]
+		if !isCounted {
+			var err error
+			if series, err = h.countPods(ctx, h.services, in, uint32(in.length())); err != nil {
+				return nil, err
+			}
+			h.counted[in] = series
 		}
 		for i := range series {
 			s := &series[i]
