@@ -2,6 +2,9 @@ package spans
 
 import (
 	"fmt"
+	"regexp/syntax"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,5 +92,26 @@ func TestOneRuleForFailure(t *testing.T) {
 		if err != nil || len(counted.Series) != 1 || (counted.Series[0].Total().Errors == 1) != c.want {
 			t.Errorf("%v: rollups count %+v: %v", c, counted, err)
 		}
+	}
+}
+
+// A match without a stem would never be found.
+func TestEachMatchOfGivingUpHasAStem(t *testing.T) {
+	var hasStem func(*syntax.Regexp) bool
+	hasStem = func(re *syntax.Regexp) bool {
+		switch re.Op {
+		case syntax.OpLiteral:
+			text := strings.ToLower(string(re.Rune))
+			return slices.ContainsFunc(givingUpStems, func(stem string) bool { return strings.Contains(text, stem) })
+		case syntax.OpConcat, syntax.OpCapture:
+			return slices.ContainsFunc(re.Sub, hasStem)
+		case syntax.OpAlternate:
+			return !slices.ContainsFunc(re.Sub, func(sub *syntax.Regexp) bool { return !hasStem(sub) })
+		default:
+			return false
+		}
+	}
+	if re, err := syntax.Parse(givingUp.String(), syntax.Perl); err != nil || !hasStem(re) {
+		t.Errorf("%s may match a text with none of %q: %v", givingUp, givingUpStems, err)
 	}
 }
