@@ -187,7 +187,7 @@ func (w *walker) classify(fields map[string]json.RawMessage, isContainer bool) {
 		w.jaegerTrace(fields["spans"], fields["processes"])
 	case has("traceId") && has("id"):
 		raw, _ := json.Marshal(fields) // the values are valid JSON
-		w.zipkinSpan(raw)
+		w.zipkinSpan(raw, fields["traceId"])
 	case has("scopeSpans") || has("instrumentationLibrarySpans"):
 		raw, _ := json.Marshal(fields)
 		w.resourceSpans(raw)

@@ -1,6 +1,7 @@
 package spanfile
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -33,6 +34,7 @@ type reader struct {
 	// zipkin has spans that wait to be converted together.
 	zipkin      []json.RawMessage
 	zipkinBytes int
+	zipkinTrace json.RawMessage // the trace ID of the last one
 }
 
 // problem reports damage, and where it is.
@@ -111,13 +113,18 @@ func (r *reader) resourceSpans(raw json.RawMessage) {
 	r.emit(req.OTLP)
 }
 
-func (r *reader) zipkinSpan(raw json.RawMessage) {
+// zipkinSpan adds a span to the batch. It ends batches between traces if it can, because a part without a time or a kind
+// joins only a span of its batch.
+func (r *reader) zipkinSpan(raw, traceID json.RawMessage) {
 	if len(raw) > spanlimit.MaxParts {
 		if list, err := r.limit(fmt.Appendf(nil, "[%s]", []byte(raw))); err == nil && string(list) == "[]" {
 			return
 		}
 	}
-	r.zipkin, r.zipkinBytes = append(r.zipkin, raw), r.zipkinBytes+len(raw)
+	if r.zipkinBytes >= batchBytes/2 && !bytes.Equal(traceID, r.zipkinTrace) {
+		r.flushZipkin()
+	}
+	r.zipkin, r.zipkinBytes, r.zipkinTrace = append(r.zipkin, raw), r.zipkinBytes+len(raw), traceID
 	if r.zipkinBytes >= batchBytes {
 		r.flushZipkin()
 	}

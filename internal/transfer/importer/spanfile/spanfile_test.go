@@ -124,6 +124,26 @@ func TestZipkinIsReadAsIfSent(t *testing.T) {
 	}
 }
 
+// Most of the file is late parts, so a batch that ends by its size alone parts some of them from their span.
+func TestZipkinPartsStayWithTheirTrace(t *testing.T) {
+	const traces, parts = 100, 9
+	var lines []string
+	for n := 1; n <= traces; n++ {
+		part := fmt.Sprintf(`{"traceId":"%016x","id":"0000000000000001","tags":{"late":%q}}`, n, strings.Repeat("x", 1000))
+		lines = append(append(lines, zipkinOf(n)), slices.Repeat([]string{part}, parts)...)
+	}
+	out := read(strings.Join(lines, "\n"))
+	copies := 0
+	importer.EachSpan(out.OTLP, func(_, span []byte) {
+		if importer.StartOf(span) == 1_900_000_000e9 {
+			copies++
+		}
+	})
+	if copies != len(lines) || len(out.Problems) > 0 {
+		t.Errorf("%d of %d parts have the start of their span: %q", copies, len(lines), out.Problems)
+	}
+}
+
 func TestJaegerFields(t *testing.T) {
 	out := read(`{"spans":[{"traceID":"a1","spanID":"b2","operationName":"GET","startTime":1900000000000000,"duration":7,
 	"references":[{"refType":"CHILD_OF","traceID":"a1","spanID":"b1"},{"refType":"FOLLOWS_FROM","traceID":"a2","spanID":"c1"}],
