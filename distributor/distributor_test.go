@@ -105,6 +105,7 @@ func export(bad bool) ptraceotlp.ExportRequest {
 		s.SetTraceID(pcommon.TraceID{1})
 		s.SetSpanID(pcommon.SpanID{1})
 		s.SetName(name)
+		s.SetStartTimestamp(1_700_000_000e9)
 	}
 	if bad {
 		ss.Spans().AppendEmpty().SetTraceID(pcommon.TraceID{1})
@@ -170,7 +171,7 @@ func TestHTTP(t *testing.T) {
 		"GET":                     {method: "GET", kind: typeProto, code: 405, want: "method not allowed"},
 		"not protobuf":            {kind: typeJSON, body: []byte("{"), code: 400, want: "read OTLP JSON"},
 		"broken protobuf":         {kind: typeProto, body: []byte{0x0a, 0xff}, code: 400, want: "malformed"},
-		"base64 IDs in JSON":      {kind: typeJSON, body: []byte(`{"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"AQAAAAAAAAAAAAAAAAAAAA==","spanId":"AQAAAAAAAAA="}]}]}]}`), code: 200, want: `{}`, spans: 1},
+		"base64 IDs in JSON":      {kind: typeJSON, body: []byte(`{"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"AQAAAAAAAAAAAAAAAAAAAA==","spanId":"AQAAAAAAAAA=","startTimeUnixNano":"1700000000000000000"}]}]}]}`), code: 200, want: `{}`, spans: 1},
 		"logs in JSON":            {kind: typeJSON, body: []byte(`{"resourceLogs":[{}]}`), code: 200, want: `{"partialSuccess":{"errorMessage":"nothing was kept: the request has logs`},
 		"refused, JSON":           {kind: typeJSON, body: jsonBody, err: refusal, code: 429, want: `{"code":8,`, retry: "3"},
 		"refused":                 {kind: typeProto, body: good, err: refusal, code: 429, want: "live_bytes", retry: "3"},

@@ -76,7 +76,7 @@ func hugeThrift(t *testing.T) (ofJaeger, ofZipkin []byte) {
 // TestExpansionOverHTTP sends an ordinary span behind something that would expand, in each format.
 func TestExpansionOverHTTP(t *testing.T) {
 	const ids = `"traceId":"01010101010101010101010101010101","spanId":"0101010101010101"`
-	const good = `{` + ids + `,"name":"good","attributes":[{"key":"a]\"},","value":{"stringValue":"\\"}}]}`
+	const good = `{` + ids + `,"name":"good","startTimeUnixNano":5,"attributes":[{"key":"a]\"},","value":{"stringValue":"\\"}}]}`
 	const goodResource = `{"scopeSpans":[{"spans":[` + good + `]}]}`
 	const goodZipkin = `{"traceId":"1","id":"2","name":"good","timestamp":5}`
 	const tooMany = "1 too_many_parts"

@@ -30,7 +30,7 @@ import (
 func jaegerThrift(p func(thrift.TTransport) thrift.TProtocol, call bool) []byte {
 	buf := thrift.NewTMemoryBuffer()
 	b := &jaeger.Batch{Process: &jaeger.Process{ServiceName: "shop"}, Spans: []*jaeger.Span{
-		{TraceIdLow: 1, SpanId: 1, OperationName: "good"}, {TraceIdLow: 1, OperationName: "no ID"}}}
+		{TraceIdLow: 1, SpanId: 1, OperationName: "good", StartTime: 5}, {TraceIdLow: 1, OperationName: "no ID", StartTime: 5}}}
 	proto, ctx := p(buf), context.Background()
 	var err error
 	if call {

@@ -35,7 +35,7 @@ func TestUnreadFieldsAreReported(t *testing.T) {
 		}
 	}
 	post(d.NewHTTPHandler(), "/v1/traces", `{"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"ab"},
-		{"traceId":"0102030405060708090a0b0c0d0e0f10","spanId":"0102030405060708","kind":"rpc"}]}]}]}`,
+		{"traceId":"0102030405060708090a0b0c0d0e0f10","spanId":"0102030405060708","startTimeUnixNano":5,"kind":"rpc"}]}]}]}`,
 		http.StatusOK, "partialSuccess", "1 malformed_span", "is not an ID of 16 bytes", says)
 	post(d.NewZipkinHandler(), "/api/v2/spans", `[{"traceId":"1","id":"1","timestamp":5,"kind":"rpc"}]`, http.StatusAccepted, says)
 

@@ -49,7 +49,7 @@ func thriftV1With(notes ...*zipkincore.BinaryAnnotation) []byte {
 }
 
 func thriftWith(tag *thriftjaeger.Tag) *thriftjaeger.Batch {
-	return &thriftjaeger.Batch{Process: &thriftjaeger.Process{}, Spans: []*thriftjaeger.Span{{TraceIdLow: 1, SpanId: 2, Tags: []*thriftjaeger.Tag{tag}}}}
+	return &thriftjaeger.Batch{Process: &thriftjaeger.Process{}, Spans: []*thriftjaeger.Span{{TraceIdLow: 1, SpanId: 2, StartTime: start, Tags: []*thriftjaeger.Tag{tag}}}}
 }
 
 func protoWith(tag model.KeyValue) []byte {

@@ -104,7 +104,7 @@ func (r *Report) Status(text string) ptrace.StatusCode {
 }
 
 // Check reports values of decoded spans that are stored as they came, but that queries will not
-// find: kinds and codes outside OTLP's, and times in a wrong unit. unit is the protocol's unit of time.
+// find: kinds and codes outside OTLP's, missing starts and times in a wrong unit. unit is the protocol's unit of time.
 func (r *Report) Check(td ptrace.Traces, unit string) {
 	for _, rs := range td.ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
@@ -122,6 +122,10 @@ func (r *Report) CheckSpan(kind ptrace.SpanKind, code ptrace.StatusCode, start, 
 	}
 	if code < ptrace.StatusCodeUnset || code > ptrace.StatusCodeError {
 		r.Add(reasons.UnknownStatus, "status code %d: want 0 (unset), 1 (ok) or 2 (error)", int32(code))
+	}
+	if start == 0 {
+		r.Add(reasons.InvalidTime, "a span has no start: want %s since 1970", unit)
+		return
 	}
 	for _, t := range [...]uint64{start, end} {
 		// A present-day time in too coarse a unit falls between these bounds, in 1970 to 1973.

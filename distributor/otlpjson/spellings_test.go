@@ -17,7 +17,11 @@ func mustRead(t *testing.T, body string) Request {
 	return out
 }
 
-func withFields(fields string) string { return around(`{` + ids + `,` + fields + `}`) }
+func withFields(fields string) string {
+	return undated(`"startTimeUnixNano":"1700000000000000000",` + fields)
+}
+
+func undated(fields string) string { return around(`{` + ids + `,` + fields + `}`) }
 
 // TestSpellings checks that each spelling is stored as its standard form is, without a warning.
 func TestSpellings(t *testing.T) {
@@ -61,12 +65,14 @@ func TestUnread(t *testing.T) {
 		withFields(`"status":{"statusCode":2}`):                           {reasons.UnknownField, "did you mean code?"},
 		withFields(`"status":{"code":2,"description":"why"}`):             {reasons.UnknownField, `"description"`},
 		withFields(`"parentId":"0a0b0c0d0e0f1011"`):                       {reasons.UnknownField, "did you mean parentSpanId?"},
-		withFields(`"startTime":1700000000`):                              {reasons.UnknownField, "did you mean startTimeUnixNano?"},
+		withFields(`"endTime":1700000000`):                                {reasons.UnknownField, "did you mean endTimeUnixNano?"},
 		withFields(`"tags":{"a":"b"}`):                                    {reasons.UnknownField, `"tags"`},
 		withFields(`"kind":2,"Kind":3`):                                   {reasons.UnknownField, "twice"},
 		withFields(`"attributes":[{"key":"k","value":{"long":7}}]`):       {reasons.UnknownField, `"long"`},
 		withFields(`"events":[{"name":"e","timestamp":5}]`):               {reasons.UnknownField, "did you mean timeUnixNano?"},
-		withFields(`"startTimeUnixNano":1700000000000`):                   {reasons.InvalidTime, "want nanoseconds"},
+		undated(`"name":"n"`):                                             {reasons.InvalidTime, "no start"},
+		undated(`"startTimeUnixNano":0,"endTimeUnixNano":17e17`):          {reasons.InvalidTime, "no start"},
+		undated(`"startTimeUnixNano":1700000000000`):                      {reasons.InvalidTime, "want nanoseconds"},
 		strings.Replace(plain, `"attributes"`, `"attrbutes"`, 1):          {reasons.UnknownField, "did you mean attributes?"},
 		strings.Replace(plain, `{"resource":`, `{"resources":`, 1):        {reasons.UnknownField, "did you mean resource?"},
 		strings.Replace(plain, `[{"res`, `[{"spans":[{"a":1}]},{"res`, 1): {reasons.UnknownField, "did you mean scopeSpans?"},

@@ -100,7 +100,7 @@ var (
 	UnknownKind   = fields.add("unknown_kind", "the span kind is not server, client, producer, consumer or internal", "fix the sender; until then the span is missing from the service graph")
 	UnknownStatus = fields.add("unknown_status", "the status code is not unset, ok or error", "fix the sender; until then the span does not count as an error")
 	UnknownField  = fields.add("unknown_field", "a JSON field has a misspelt name, or the name that another format uses", "rename the field as the message says")
-	InvalidTime   = fields.add("invalid_time", "a timestamp is in the wrong unit, so searches of recent time miss the span", "send nanoseconds in OTLP, microseconds to Jaeger's and Zipkin's ports")
+	InvalidTime   = fields.add("invalid_time", "the start is missing or a timestamp is in the wrong unit, so searches of recent time miss the span", "send nanoseconds in OTLP, microseconds to Jaeger's and Zipkin's ports")
 	NoTimestamp   = fields.add("no_timestamp", "a part of a Zipkin span has no timestamp and no name, so it cannot join its span", "send the timestamp with each part of a span; until then it is kept as a log record of its trace, which no search finds")
 	InvalidValue  = fields.add("invalid_value", "a negative duration, an invalid IP address, or a tag without a readable value", "fix the sender")
 )
