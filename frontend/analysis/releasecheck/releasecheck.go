@@ -16,6 +16,7 @@
 //	strays.go      leaves out the refused calls of a crawler
 //	leftout.go     doubts a pass if the spans that are no requests are much worse
 //	hidden.go      doubts a pass if more successful requests have spans that show a failure
+//	unfinished.go  doubts a pass if more requests never end
 //	sampling.go    doubts the failures that a new sampler may feign
 //	targets.go     finds the callers, and the versions that their clusters and addresses lead to
 //	hops.go        finds the addresses that lead to the service through a hop without a span
@@ -326,10 +327,12 @@ func (c *check) compareWarm(ctx context.Context, all *calls) error {
 	usual := all.withoutColdStarts()
 	repeats := c.start(ctx, func(c *check, ctx context.Context) error { return c.compareCalls(ctx, usual) })
 	defer repeats.stop()
-	var hidden *branch // it can only withhold a pass, so most polls do without it
-	if allPass(reasons) && allPass(c.out.Reasons) {
-		hidden = c.start(ctx, (*check).doubtHidden)
+	branches := []*branch{repeats}
+	if allPass(reasons) && allPass(c.out.Reasons) { // these can only withhold a pass, so most polls do without them
+		hidden, unfinished := c.start(ctx, (*check).doubtHidden), c.start(ctx, (*check).doubtUnfinished)
 		defer hidden.stop()
+		defer unfinished.stop()
+		branches = append(branches, hidden, unfinished)
 	}
 	if err := c.addWithExamples(ctx, reasons); err != nil {
 		return err
@@ -341,10 +344,12 @@ func (c *check) compareWarm(ctx context.Context, all *calls) error {
 	if err := c.compareExceptions(ctx, all.comparison); err != nil {
 		return err
 	}
-	if err := c.join(repeats); err != nil || hidden == nil {
-		return err
+	for _, b := range branches {
+		if err := c.join(b); err != nil {
+			return err
+		}
 	}
-	return c.join(hidden)
+	return nil
 }
 
 // compareWarmUp says what the warm-up shows if a side has no other calls. It rules nothing out, and its failures may
