@@ -2,120 +2,97 @@ package releasecheck
 
 import (
 	"context"
-	"slices"
+	"fmt"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 // A request that hangs sends no span, so the calls that finish look healthy. It leaves orphans: finished steps whose parent
-// is in the same process, and has not arrived.
+// is in the same process, and has not arrived. So does a stream or a long request for as long as it runs. In the baseline
+// those may have ended, so there the steps of long spans count too.
 
 const (
-	// arrivalTime is how long the span of a request that has ended may take to arrive.
-	arrivalTime = time.Minute
+	isOrphan = "nestedSetParent = 0"
+	// orphanAge is the time after which the parent of a step is missed. SDKs send their spans every 5 seconds.
+	orphanAge = 20 * time.Second
 	// The share of unfinished requests matters if it has risen by unfinishedFactor, and by leastUnfinishedRise.
 	unfinishedFactor, leastUnfinishedRise = 4, 0.01
+	// baselineTraces is the size of the baseline's sample. It must show a number that is small beside a canary's traffic.
+	baselineTraces = 5 * comparedTraces
 )
 
-// unfinishedTest asks for a large rise, because some services always have orphans, and not in proportion to their requests.
 var unfinishedTest = shareTest{
 	bad:   failureTest.bad,
 	scale: failureTest.scale,
 	least: func(before float64) float64 { return max((unfinishedFactor-1)*before, leastUnfinishedRise) },
 }
 
-// doubtUnfinished withholds a pass if more requests of the version leave only orphans. They cannot fail it, because their
+// unfinished is a uniform sample of a side's stored requests, whose errors are the traces with some steps.
+type unfinished struct {
+	sample
+	share    float64 // of all traces
+	query    string
+	examples []string
+}
+
+// doubtUnfinished withholds a pass if far more requests of the version leave orphans. They cannot fail it, because their
 // spans may be lost.
 func (c *check) doubtUnfinished(ctx context.Context) error {
-	now, examples, err := c.sampleUnfinished(ctx, c.now, arrivalTime)
-	if err != nil || len(examples) < minBad {
+	own := c.now.longestCalm(c.now.whole) // the first pass may come before the calls after the warm-up are old enough
+	earlier := c.before.longestCalm(c.before.whole)
+	earlier = earlier.since(earlier.to - (own.to - own.from))
+	if own.to == c.now.whole.to { // after a deadlock, no call finishes
+		own.to = min(own.to+longest, c.end())
+	}
+	now, err := c.sampleSteps(ctx, c.now, own, comparedTraces, isOrphan)
+	if err != nil || now.Errors < minBad {
 		return err
 	}
-	usual, err := c.longestUsual(ctx)
-	if err != nil {
-		return err
-	}
-	patience := max(arrivalTime, 2*usual)
-	if patience > arrivalTime {
-		if now, examples, err = c.sampleUnfinished(ctx, c.now, patience); err != nil {
-			return err
-		}
-	}
-	before, _, err := c.sampleUnfinished(ctx, c.before, patience)
-	both := stratum{now, before}
+	before, err := c.sampleSteps(ctx, c.before, earlier, baselineTraces, traffic.Or(isOrphan, fmt.Sprintf("parent.span:duration > %v", orphanAge)))
+	both := stratum{now.sample, before.sample}
 	if err != nil || !both.hasBoth() {
 		return err
 	}
 	o := unfinishedTest.run([]part{{stratum: &both, weight: 1}})
-	if verdictAt(o.evidence, convincing) == Pass {
-		return nil
+	// Streams and background work leave as many orphans in a canary, however small its part of the requests is.
+	areMore := now.Errors/now.share > 2*before.Errors/before.share
+	if areMore && verdictAt(o.evidence, convincing) != Pass {
+		text := fmt.Sprintf("%s of the requests finished a step over %v ago and have not ended, against %s. They may hang, or their spans are lost.",
+			percent(o.now), orphanAge, percent(o.before))
+		c.add(Reason{Verdict: Unknown, Of: "errors", Text: text, Query: now.query, Examples: now.examples})
 	}
-	r := Reason{Verdict: Unknown, Of: "errors", Query: c.orphansOf(c.now)}
-	r.Text = percent(o.now) + " of the requests have finished some steps and never end, against " + percent(o.before) +
-		". They hang, or their spans are lost."
-	for _, id := range examples[:min(len(examples), maxExamples)] {
-		r.Examples = append(r.Examples, id.String())
-	}
-	c.add(r)
 	return nil
 }
 
-// longestUsual returns the p99 of the baseline's slowest sort of spans. A stream leaves orphans for as long as it is open.
-func (c *check) longestUsual(ctx context.Context) (longest time.Duration, err error) {
-	series, err := c.readPeriod(ctx, c.before.whole, c.before.skipped)
-	for _, s := range c.before.own(series) {
-		total := s.Total()
-		longest = max(longest, time.Duration(total.Durations.Quantile(.99)*float64(time.Second)))
-	}
-	return longest, err
-}
-
-func (c *check) orphansOf(s *Side) string {
-	return c.place.inEnvironment("{ " + traffic.And(c.spansOf(s), "kind != server", "kind != consumer", "nestedSetParent = 0") + " }")
-}
-
-// sampleUnfinished returns a uniform sample of a side's stored requests, in which the unfinished ones are the errors, and
-// the traces of those. It leaves out the requests that are younger than patience.
-func (c *check) sampleUnfinished(ctx context.Context, s *Side, patience time.Duration) (all sample, unfinished []trace.ID, err error) {
-	p := s.longestCalm(s.measured)
-	p.to = min(p.to, rollups.Of(c.End.Add(-patience)))
-	if p.from >= p.to {
-		return all, nil, nil
-	}
+// sampleSteps looks among about so many traces of a period for steps that meet a condition.
+func (c *check) sampleSteps(ctx context.Context, s *Side, p period, traces float64, condition string) (u unfinished, err error) {
 	var finished float64
 	for _, one := range s.calm(p, s.own(where(c.series, isRequest))) {
 		total := one.Total()
 		calls, _ := total.Stored()
 		finished += calls
 	}
-	share := min(comparedTraces/max(finished, 1), 1)
-	unfinished, err = c.tracesOf(ctx, spans.Selection{Query: c.orphansOf(s), Within: p.within(), Sample: spans.ByHash(share, 0)})
-	if err != nil || len(unfinished) == 0 {
-		all.addPoint(&rollups.Point{Calls: share * finished})
-		return all, nil, err
+	u.share = min(traces/max(finished, 1), 1)
+	u.query = c.place.inEnvironment("{ " + traffic.And(c.spansOf(s), "kind != server", "kind != consumer", condition) + " }")
+	steps := &spans.Selection{Query: u.query, Within: p.within(), Sample: spans.ByHash(u.share, 0), Page: comparedTraces, SpansOfTrace: 1}
+	steps.Within.End = min(steps.Within.End, uint64(c.End.Add(-orphanAge).UnixNano()))
+	if steps.Within.End <= steps.Within.Start {
+		return u, nil
 	}
-	// If a request has ended, only a span between it and its step is lost, or is work that it has left behind.
-	served := c.place.inEnvironment("{ " + traffic.And(c.spansOf(s), traffic.Or("kind = server", "kind = consumer", c.isUsualRequest(s))) + " }")
-	ended, err := c.tracesOf(ctx, spans.Selection{Query: served, Within: period{c.from, c.end()}.within(), Sample: spans.ByID(unfinished)})
-	unfinished = slices.DeleteFunc(unfinished, func(id trace.ID) bool { return slices.Contains(ended, id) })
-	hung := float64(len(unfinished))
-	all.addPoint(&rollups.Point{Calls: share*finished + hung, Errors: hung})
-	return all, unfinished, err
-}
-
-// tracesOf returns the newest comparedTraces of a selection.
-func (c *check) tracesOf(ctx context.Context, s spans.Selection) (ids []trace.ID, err error) {
-	s.Page, s.SpansOfTrace = comparedTraces, 1
-	found, err := c.spanReader().First(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	for i := range found.Traces {
-		ids = append(ids, found.Traces[i].ID)
-	}
-	return ids, nil
+	var found float64
+	_, err = c.spanReader().Each(ctx, steps, func(_ context.Context, page *traceql.SearchAnswer) error {
+		for i := range min(len(page.Traces), maxExamples-len(u.examples)) {
+			u.examples = append(u.examples, page.Traces[i].ID.String())
+		}
+		if found += float64(len(page.Traces)); found >= traces {
+			return spans.ErrStop
+		}
+		return nil
+	})
+	u.addPoint(&rollups.Point{Calls: u.share*finished + found, Errors: found})
+	return u, err
 }

@@ -1,6 +1,7 @@
 package releasecheck
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -15,55 +16,127 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
-// begin adds requests that finish a query at once, and end after some time. It sends only the spans that have ended by
-// the minute now, and returns the traces of the other requests.
-func (s *site) begin(version string, from, to, perMinute int, took time.Duration, now int) (unfinished []string) {
-	for n := range (to - from) * perMinute {
-		s.traces++
-		request := spans.Span{Trace: spans.TraceID(s.traces), ID: spans.ID(s.traces << 8), Service: "shop", Version: version, Name: "GET /export",
-			Kind: ptrace.SpanKindServer, Start: minute(from).Add(time.Minute * time.Duration(n) / time.Duration(perMinute)), Duration: took}
-		if request.Start.Add(took).Before(minute(now)) {
-			s.batch.Join(request)
-		} else {
-			unfinished = append(unfinished, fmt.Sprintf("%x", request.Trace))
-		}
-		s.addStep(request)
+// open adds a request that finishes a query at each of some times. It sends the request's own span only if that has ended by
+// the minute now, and returns the ID of its trace.
+func (s *site) open(version string, took time.Duration, now int, steps ...time.Time) string {
+	s.traces++
+	span := spans.Span{Trace: spans.TraceID(s.traces), ID: spans.ID(s.traces << 8), Service: "shop", Version: version, Name: "GET /export",
+		Kind: ptrace.SpanKindServer, Start: steps[0], Duration: took}
+	if span.Start.Add(took).Before(minute(now)) {
+		s.batch.Join(span)
 	}
-	return unfinished
+	span.Parent, span.Name, span.Kind, span.Duration = span.ID, "SELECT items", ptrace.SpanKindClient, time.Millisecond
+	for i, at := range steps {
+		span.ID, span.Start = spans.ID(s.traces<<8+1+uint64(i)), at
+		s.batch.Join(span)
+	}
+	return fmt.Sprintf("%x", span.Trace)
 }
 
-func (s *site) addStep(of spans.Span) {
-	of.Parent, of.Name, of.Kind, of.Duration = of.ID, "SELECT items", ptrace.SpanKindClient, time.Millisecond
-	of.ID[0]++
-	s.batch.Join(of)
+// begin opens so many requests with one query in each of the minutes [from, to).
+func (s *site) begin(version string, from, to, perMinute int, took time.Duration, now int) (traces []string) {
+	for n := range (to - from) * perMinute {
+		traces = append(traces, s.open(version, took, now, minute(from).Add(time.Minute*time.Duration(n)/time.Duration(perMinute))))
+	}
+	return traces
 }
 
-const forEver = 24 * time.Hour
+func (s *site) hang(version string, from, to, perMinute int) []string {
+	return s.begin(version, from, to, perMinute, time.Hour, to)
+}
 
 func TestHungRequestsWithholdAPass(t *testing.T) {
+	replace := func(s *site, perMinute int) {
+		s.serve("1", 0, 10, perMinute, healthy)
+		s.serve("2", 10, 20, perMinute, healthy)
+	}
 	for name, c := range map[string]struct {
-		from, perMinute, hung, hungBefore int
-		want                              Verdict
+		fill    func(*site) (hung []string)
+		end     int
+		request func(*Request)
+		says    string
 	}{
-		"in a canary":           {0, 50, 4, 0, Unknown},
-		"after the baseline":    {10, 50, 4, 0, Unknown},
-		"among too many to see": {10, 1000, 100, 0, Unknown},
-		"far more than before":  {10, 100, 40, 1, Unknown},
-		"as many as before":     {10, 50, 20, 20, Pass},
-		"fewer than before":     {0, 50, 4, 20, Pass},
+		"after the baseline": {says: "20 % of the requests finished a step over 20s ago and have not ended, against 0 %", fill: func(s *site) []string {
+			replace(s, 36)
+			return s.hang("2", 10, 19, 10)
+		}},
+		"in a small canary": {fill: func(s *site) []string {
+			s.serve("1", 0, 20, 500, healthy)
+			s.serve("2", 10, 20, 50, healthy)
+			return s.hang("2", 10, 20, 4)
+		}},
+		"among too many to see": {fill: func(s *site) []string {
+			replace(s, 1000)
+			return s.hang("2", 10, 20, 100)
+		}},
+		"far more than before, with a low limit on results": {request: func(r *Request) { r.MaxResults = 10 }, fill: func(s *site) []string {
+			replace(s, 100)
+			s.hang("1", 0, 10, 2)
+			return s.hang("2", 10, 20, 40)
+		}},
+		"beside a long request of the baseline": {fill: func(s *site) []string {
+			replace(s, 50)
+			s.open("1", 9*time.Minute, 20, minute(0))
+			return s.hang("2", 10, 20, 10)
+		}},
+		"as soon as the calls would allow a pass": {end: 11, request: func(r *Request) { r.WarmUp = 0 }, fill: func(s *site) []string {
+			s.serve("1", 8, 10, 500, healthy)
+			s.serve("2", 10, 11, 500, healthy)
+			return s.hang("2", 10, 11, 50)
+		}},
+		"after a deadlock": {end: 23, fill: func(s *site) []string {
+			replace(s, 50)
+			return s.hang("2", 20, 23, 50)
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, end := newSite(t), c.from+10
-			s.serve("1", 0, 10, c.perMinute, healthy)
-			s.begin("1", 0, 10, c.hungBefore, forEver, end)
-			s.serve("2", c.from, end, c.perMinute, healthy)
-			hung := s.begin("2", c.from, end, c.hung, forEver, end)
-			a := s.ask(s.querier(), end, nil)
+			s := newSite(t)
+			hung := c.fill(s)
+			a := s.ask(s.querier(), cmp.Or(c.end, 20), c.request)
 			r := a.Reasons[0]
 			isOther := func(id string) bool { return !slices.Contains(hung, id) }
-			isShown := strings.Contains(r.Text, "never end") && len(r.Examples) == maxExamples && !slices.ContainsFunc(r.Examples, isOther)
-			if a.Verdict != c.want || isShown != (c.want == Unknown) {
-				t.Errorf("got %s, want %s: %+v", a.Verdict, c.want, r)
+			isShown := strings.Contains(r.Query, isOrphan) && len(r.Examples) == maxExamples && !slices.ContainsFunc(r.Examples, isOther)
+			if a.Verdict != Unknown || !isShown || !strings.Contains(r.Text, c.says) {
+				t.Errorf("%+v", a.Reasons)
+			}
+		})
+	}
+}
+
+func TestUsualOrphansAllowAPass(t *testing.T) {
+	everyMinute := func(from, to int) (times []time.Time) {
+		for n := from; n < to; n++ {
+			times = append(times, minute(n))
+		}
+		return times
+	}
+	for name, fill := range map[string]func(*site){
+		"as many as before": func(s *site) {
+			s.serve("1", 0, 10, 50, healthy)
+			s.hang("1", 0, 10, 20)
+			s.serve("2", 10, 20, 50, healthy)
+			s.hang("2", 10, 20, 20)
+		},
+		"as many in a small canary, of probes whose spans are dropped": func(s *site) {
+			s.serve("1", 0, 20, 950, healthy)
+			s.hang("1", 0, 20, 6)
+			s.serve("2", 10, 20, 50, healthy)
+			s.hang("2", 10, 20, 6)
+		},
+		"streams that have connected again": func(s *site) {
+			s.serve("1", 0, 10, 50, healthy)
+			s.serve("2", 10, 20, 50, healthy)
+			for range 50 {
+				s.open("1", 190*time.Minute, 20, everyMinute(-180, 10)...)
+				s.open("2", time.Hour, 20, everyMinute(10, 20)...)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			fill(s)
+			if a := s.ask(s.querier(), 20, nil); a.Verdict != Pass {
+				t.Errorf("%+v", a.Reasons)
 			}
 		})
 	}
@@ -73,7 +146,7 @@ func TestHungRequestsWithholdAPass(t *testing.T) {
 func TestLongRequestsDoNotHang(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for range effort.Rounds(t, 4, 20, 200) {
-		s, took := newSite(t), time.Duration(rng.Float64()*float64(5*time.Minute))
+		s, took := newSite(t), time.Duration(rng.Float64()*rng.Float64()*float64(5*time.Minute))
 		for version, from := range map[string]int{"1": 0, "2": 20} {
 			s.serve(version, from, from+20, 50, healthy)
 			s.begin(version, from, from+20, 20, took, 40)
@@ -81,17 +154,5 @@ func TestLongRequestsDoNotHang(t *testing.T) {
 		if a := s.ask(s.querier(), 40, nil); a.Verdict != Pass {
 			t.Errorf("%v: %+v", took, a.Reasons)
 		}
-	}
-}
-
-func TestWorkThatARequestLeavesBehindDoesNotHang(t *testing.T) {
-	s := newSite(t)
-	s.serve("1", 0, 10, 50, healthy)
-	s.serve("2", 10, 20, 50, healthy)
-	for n := range uint64(500) {
-		s.addStep(spans.Span{Trace: spans.TraceID(501 + n), ID: spans.ID(1 << 40), Service: "shop", Version: "2", Start: minute(10 + int(n)/50)})
-	}
-	if a := s.ask(s.querier(), 20, nil); a.Verdict != Pass {
-		t.Errorf("%+v", a.Reasons)
 	}
 }
