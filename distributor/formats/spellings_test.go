@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"testing"
+	"time"
 
 	"github.com/apache/thrift/lib/go/thrift"
 	"github.com/jaegertracing/jaeger-idl/model/v1"
@@ -53,7 +54,16 @@ func thriftWith(tag *thriftjaeger.Tag) *thriftjaeger.Batch {
 }
 
 func protoWith(tag model.KeyValue) []byte {
-	return must((&api_v2.PostSpansRequest{Batch: model.Batch{Spans: []*model.Span{{SpanID: 2, Tags: []model.KeyValue{tag}}}}}).Marshal())
+	return protoOf(&model.Span{SpanID: 2, StartTime: time.UnixMicro(start), Tags: []model.KeyValue{tag}})
+}
+
+func protoOf(span *model.Span) []byte {
+	return must((&api_v2.PostSpansRequest{Batch: model.Batch{Spans: []*model.Span{span}}}).Marshal())
+}
+
+func TestJaegerSpanWithoutAStart(t *testing.T) {
+	readOne(t, JaegerProto, protoOf(&model.Span{SpanID: 2}), reasons.InvalidTime)
+	readOne(t, JaegerThrift, inBinary(&thriftjaeger.Batch{Process: &thriftjaeger.Process{}, Spans: []*thriftjaeger.Span{{TraceIdLow: 1, SpanId: 2}}}), reasons.InvalidTime)
 }
 
 // TestKindAndStatusTags sends each spelling in every format.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/tenant/reasons"
@@ -115,6 +116,9 @@ func (r *Report) Check(td ptrace.Traces, unit string) {
 	}
 }
 
+// zeroTime is what a missing time becomes in Jaeger's protobuf.
+var zeroTime = uint64(pcommon.NewTimestampFromTime(time.Time{}))
+
 // CheckSpan is [Report.Check] for one span. Its times are nanoseconds since 1970.
 func (r *Report) CheckSpan(kind ptrace.SpanKind, code ptrace.StatusCode, start, end uint64, unit string) {
 	if kind < ptrace.SpanKindUnspecified || kind > ptrace.SpanKindConsumer {
@@ -123,7 +127,7 @@ func (r *Report) CheckSpan(kind ptrace.SpanKind, code ptrace.StatusCode, start, 
 	if code < ptrace.StatusCodeUnset || code > ptrace.StatusCodeError {
 		r.Add(reasons.UnknownStatus, "status code %d: want 0 (unset), 1 (ok) or 2 (error)", int32(code))
 	}
-	if start == 0 {
+	if start == 0 || start == zeroTime {
 		r.Add(reasons.InvalidTime, "a span has no start: want %s since 1970", unit)
 		return
 	}
