@@ -13,14 +13,14 @@ import (
 
 // A request that hangs sends no span, so the calls that finish look healthy. It leaves orphans: finished steps whose parent
 // is in the same process, and has not arrived. So does a stream or a long request for as long as it runs. In the baseline
-// those may have ended, so there the steps of long spans count too.
+// those may have ended since, so there the steps of the spans that were still running count too.
 
 const (
 	isOrphan = "nestedSetParent = 0"
 	// orphanAge is the time after which the parent of a step is missed. SDKs send their spans every 5 seconds.
 	orphanAge = 20 * time.Second
-	// The share of unfinished requests matters if it has risen by unfinishedFactor, and by leastUnfinishedRise.
-	unfinishedFactor, leastUnfinishedRise = 4, 0.01
+	// Unfinished requests matter if their number and their share have doubled, and the share has risen by this much.
+	leastUnfinishedRise = 0.01
 	// baselineTraces is the size of the baseline's sample. It must show a number that is small beside a canary's traffic.
 	baselineTraces = 5 * comparedTraces
 )
@@ -28,7 +28,7 @@ const (
 var unfinishedTest = shareTest{
 	bad:   failureTest.bad,
 	scale: failureTest.scale,
-	least: func(before float64) float64 { return max((unfinishedFactor-1)*before, leastUnfinishedRise) },
+	least: func(before float64) float64 { return max(before, leastUnfinishedRise) },
 }
 
 // unfinished is a uniform sample of a side's stored requests, whose errors are the traces with some steps.
@@ -48,11 +48,17 @@ func (c *check) doubtUnfinished(ctx context.Context) error {
 	if own.to == c.now.whole.to { // after a deadlock, no call finishes
 		own.to = min(own.to+longest, c.end())
 	}
-	now, err := c.sampleSteps(ctx, c.now, own, comparedTraces, isOrphan)
+	now, err := c.sampleSteps(ctx, c.now, own, comparedTraces, isOrphan, 0)
 	if err != nil || now.Errors < minBad {
 		return err
 	}
-	before, err := c.sampleSteps(ctx, c.before, earlier, baselineTraces, traffic.Or(isOrphan, fmt.Sprintf("parent.span:duration > %v", orphanAge)))
+	before, err := c.sampleSteps(ctx, c.before, earlier, baselineTraces, isOrphan, 0)
+	if err != nil {
+		return err
+	}
+	then := earlier.since(earlier.to - 1).within().Start // a rollout may close streams in the baseline's last minute
+	running, err := c.sampleSteps(ctx, c.before, earlier, baselineTraces, fmt.Sprintf("parent.span:duration > %v", orphanAge), then)
+	before.Errors = min(before.Errors+running.Errors, before.Calls)
 	both := stratum{now.sample, before.sample}
 	if err != nil || !both.hasBoth() {
 		return err
@@ -68,8 +74,8 @@ func (c *check) doubtUnfinished(ctx context.Context) error {
 	return nil
 }
 
-// sampleSteps looks among about so many traces of a period for steps that meet a condition.
-func (c *check) sampleSteps(ctx context.Context, s *Side, p period, traces float64, condition string) (u unfinished, err error) {
+// sampleSteps looks among about so many traces of a period for those that have a step with a condition, and end after a time.
+func (c *check) sampleSteps(ctx context.Context, s *Side, p period, traces float64, condition string, after uint64) (u unfinished, err error) {
 	var finished float64
 	for _, one := range s.calm(p, s.own(where(c.series, isRequest))) {
 		total := one.Total()
@@ -83,12 +89,17 @@ func (c *check) sampleSteps(ctx context.Context, s *Side, p period, traces float
 	if steps.Within.End <= steps.Within.Start {
 		return u, nil
 	}
-	var found float64
+	var read, found float64
 	_, err = c.spanReader().Each(ctx, steps, func(_ context.Context, page *traceql.SearchAnswer) error {
-		for i := range min(len(page.Traces), maxExamples-len(u.examples)) {
-			u.examples = append(u.examples, page.Traces[i].ID.String())
+		for i := range page.Traces {
+			if page.Traces[i].End <= after {
+				continue
+			}
+			if found++; found <= maxExamples {
+				u.examples = append(u.examples, page.Traces[i].ID.String())
+			}
 		}
-		if found += float64(len(page.Traces)); found >= traces {
+		if read += float64(len(page.Traces)); read >= traces {
 			return spans.ErrStop
 		}
 		return nil

@@ -79,6 +79,11 @@ func TestHungRequestsWithholdAPass(t *testing.T) {
 			s.open("1", 9*time.Minute, 20, minute(0))
 			return s.hang("2", 10, 20, 10)
 		}},
+		"beside many long requests": {fill: func(s *site) []string {
+			replace(s, 50)
+			s.begin("1", 0, 10, 5, 150*time.Second, 20)
+			return append(s.begin("2", 10, 20, 5, 150*time.Second, 20), s.hang("2", 10, 20, 5)...)
+		}},
 		"as soon as the calls would allow a pass": {end: 11, request: func(r *Request) { r.WarmUp = 0 }, fill: func(s *site) []string {
 			s.serve("1", 8, 10, 500, healthy)
 			s.serve("2", 10, 11, 500, healthy)
