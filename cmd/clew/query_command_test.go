@@ -178,6 +178,21 @@ func TestCommandsCountErrorsAlike(t *testing.T) {
 	})
 }
 
+func TestFailureOfAServerThatSharesItsID(t *testing.T) {
+	runFor(t, testConfig(t), func(addr map[string]string) {
+		batch := spans.New()
+		span := spans.Span{Trace: spans.TraceID(0xa1), ID: spans.ID(1), Service: "web", Name: "call", Kind: ptrace.SpanKindClient, Start: time.Now().Add(-time.Minute)}
+		batch.Add(span)
+		span.Service, span.Name, span.Kind, span.Status = "api", "serve", ptrace.SpanKindServer, ptrace.StatusCodeError
+		batch.Add(span)
+		send(t, "POST", "http://"+addr["ports.otlp_http"]+"/v1/traces", string(batch.OTLP()), "Content-Type", "application/x-protobuf")
+		drawn, err := clew(t, "trace", "a1", "--url", addr["ports.jaeger"])
+		if err != nil || !strings.Contains(drawn, "✗ api serve") || strings.Contains(drawn, "✗ web") {
+			t.Errorf("%v\n%s", err, drawn)
+		}
+	})
+}
+
 // TestTraceByAddress pastes the address of a page, on a server with a path prefix.
 func TestTraceByAddress(t *testing.T) {
 	c := testConfig(t)

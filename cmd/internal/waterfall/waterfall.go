@@ -77,7 +77,7 @@ func Draw(w io.Writer, t *trace.Trace, o Options) error {
 	return p.out.Flush()
 }
 
-// endingsIn takes the outcomes that are known, except for the spans that share their ID, as those from Zipkin may.
+// endingsIn takes the outcomes that are known, except for the spans that share their ID.
 func endingsIn(t *trace.Trace, known map[string]derived.Outcome) origin.Ending {
 	own := traffic.Overrules{}.InTrace(t)
 	if known == nil {
