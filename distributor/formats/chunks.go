@@ -7,9 +7,11 @@ import (
 	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 
 	"github.com/clewtrace/clew/distributor/lenient"
+	"github.com/clewtrace/clew/internal/grow"
 )
 
 // chunkBytes is how much JSON is decoded at a time. Decoded spans take many times their JSON size until
@@ -36,28 +38,45 @@ func inChunks(read Translator) Translator {
 	}
 }
 
-// chunks splits a JSON list into shorter lists and passes them to each. A list is valid only until each
-// returns.
+// chunks splits a JSON list of spans into shorter lists and passes them to each. A list is valid only until each
+// returns. The spans of a trace share a list unless they fill it, because a part of a span needs the others.
 func chunks(list []byte, each func([]byte) error) error {
-	chunk := append(make([]byte, 0, chunkBytes+chunkBytes/8), '[')
+	all := make([][]byte, 2*len(list)/chunkBytes+1)
+	flush := func(i int) error {
+		if len(all[i]) == 0 {
+			return nil
+		}
+		all[i][0] = '[' // in place of the first comma
+		err := each(append(all[i], ']'))
+		all[i] = all[i][:0]
+		return err
+	}
 	err := eachElement(list, func(d *jsontext.Decoder) error {
 		element, err := d.ReadValue()
 		if err != nil {
 			return fmt.Errorf("read a list in JSON: %w", err)
 		}
-		if len(chunk) > 1 {
-			chunk = append(chunk, ',')
+		i := int(hashOfTrace(element) % uint32(len(all)))
+		all[i] = append(append(grow.Doubling(all[i], len(element)+2), ','), element...)
+		if len(all[i]) >= chunkBytes {
+			return flush(i)
 		}
-		if chunk = append(chunk, element...); len(chunk) >= chunkBytes {
-			err = each(append(chunk, ']'))
-			chunk = chunk[:1]
-		}
-		return err
+		return nil
 	})
-	if err != nil {
-		return err
+	for i := 0; i < len(all) && err == nil; i++ {
+		err = flush(i)
+		all[i] = nil
 	}
-	return each(append(chunk, ']'))
+	return err
+}
+
+// fieldOptions read only some fields of an element.
+var fieldOptions = jsonv2.JoinOptions(listOptions, jsonv2.RejectUnknownMembers(false))
+
+func hashOfTrace(span jsontext.Value) uint32 {
+	var ids struct{ TraceID jsontext.Value }
+	_ = jsonv2.Unmarshal(span, &ids, fieldOptions) // the translator reports what is wrong
+	return crc32.ChecksumIEEE(ids.TraceID)
 }
 
 // listOptions are the rules of encoding/json, such as names in any case, without its pass that only validates.

@@ -3,6 +3,7 @@ package formats
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"runtime"
 	"slices"
 	"strconv"
@@ -316,6 +317,25 @@ func TestLongLists(t *testing.T) {
 		if len(spans) != n || spans[n-1].SpanID() != [8]byte(binary.BigEndian.AppendUint64(nil, uint64(n))) {
 			t.Errorf("%s: %d of %d spans", f.name, len(spans), n)
 		}
+	}
+}
+
+func TestPartsFarFromTheirSpansInALongList(t *testing.T) {
+	const traces = 2000
+	var wholes, parts []string
+	for n := 1; n <= traces; n++ {
+		ids := fmt.Sprintf(`"traceId":"%016x","id":"0000000000000001"`, n)
+		wholes = append(wholes, fmt.Sprintf(`{%s,"name":"get","kind":"SERVER","timestamp":%d}`, ids, start))
+		parts = append(parts, fmt.Sprintf(`{%s,"tags":{"late":%q}}`, ids, strings.Repeat("x", 3*chunkBytes/traces)))
+	}
+	completed := 0
+	for _, s := range readAll(t, ZipkinJSON, []byte("["+strings.Join(append(wholes, parts...), ",")+"]")) {
+		if s.StartTimestamp() == start*1000 && s.Kind() == ptrace.SpanKindServer {
+			completed++
+		}
+	}
+	if completed != 2*traces {
+		t.Errorf("%d of %d spans and parts have the start and the kind", completed, 2*traces)
 	}
 }
 
