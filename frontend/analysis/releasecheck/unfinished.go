@@ -8,12 +8,13 @@ import (
 	"github.com/clewtrace/clew/frontend/analysis/spans"
 	"github.com/clewtrace/clew/frontend/analysis/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // A request that hangs sends no span, so the calls that finish look healthy. It leaves orphans: finished steps whose parent
 // is in the same process, and has not arrived. So does a stream or a long request for as long as it runs. In the baseline
-// those may have ended since, so there the steps of the spans that were still running count too.
+// those may have ended since, so there the long spans that were still running count too.
 
 const (
 	isOrphan = "nestedSetParent = 0"
@@ -31,11 +32,10 @@ var unfinishedTest = shareTest{
 	least: func(before float64) float64 { return max(before, leastUnfinishedRise) },
 }
 
-// unfinished is a uniform sample of a side's stored requests, whose errors are the traces with some steps.
+// unfinished is a uniform sample of a side's stored requests, whose errors are the traces with orphans.
 type unfinished struct {
 	sample
 	share    float64 // of all traces
-	query    string
 	examples []string
 }
 
@@ -48,62 +48,90 @@ func (c *check) doubtUnfinished(ctx context.Context) error {
 	if own.to == c.now.whole.to { // after a deadlock, no call finishes
 		own.to = min(own.to+longest, c.end())
 	}
-	now, err := c.sampleSteps(ctx, c.now, own, comparedTraces, isOrphan, 0)
+	now, err := c.sampleOrphans(ctx, c.now, own, comparedTraces)
 	if err != nil || now.Errors < minBad {
 		return err
 	}
-	before, err := c.sampleSteps(ctx, c.before, earlier, baselineTraces, isOrphan, 0)
-	if err != nil {
+	before, err := c.sampleOrphans(ctx, c.before, earlier, baselineTraces)
+	if _, is := now.exceeds(&before); err != nil || !is {
 		return err
 	}
-	then := earlier.since(earlier.to - 1).within().Start // a rollout may close streams in the baseline's last minute
-	running, err := c.sampleSteps(ctx, c.before, earlier, baselineTraces, fmt.Sprintf("parent.span:duration > %v", orphanAge), then)
-	before.Errors = min(before.Errors+running.Errors, before.Calls)
-	both := stratum{now.sample, before.sample}
-	if err != nil || !both.hasBoth() {
-		return err
-	}
-	o := unfinishedTest.run([]part{{stratum: &both, weight: 1}})
-	// Streams and background work leave as many orphans in a canary, however small its part of the requests is.
-	areMore := now.Errors/now.share > 2*before.Errors/before.share
-	if areMore && verdictAt(o.evidence, convincing) != Pass {
-		text := fmt.Sprintf("%s of the requests finished a step over %v ago and have not ended, against %s. They may hang, or their spans are lost.",
+	running, err := c.countRunning(ctx, earlier.to, before.share)
+	before.Errors = min(before.Errors+running, before.Calls)
+	if o, is := now.exceeds(&before); err == nil && is {
+		text := fmt.Sprintf("%s of the requests began over %v ago and have sent only child spans, against %s. They may hang, or their own spans are lost.",
 			percent(o.now), orphanAge, percent(o.before))
-		c.add(Reason{Verdict: Unknown, Of: "errors", Text: text, Query: now.query, Examples: now.examples})
+		c.add(Reason{Verdict: Unknown, Of: "errors", Text: text, Query: c.orphansOf(c.now), Examples: now.examples})
 	}
-	return nil
+	return err
 }
 
-// sampleSteps looks among about so many traces of a period for those that have a step with a condition, and end after a time.
-func (c *check) sampleSteps(ctx context.Context, s *Side, p period, traces float64, condition string, after uint64) (u unfinished, err error) {
-	var finished float64
+// exceeds also compares numbers. Streams and background work leave as many orphans in a canary, however few its requests are.
+func (u *unfinished) exceeds(before *unfinished) (o outcome, is bool) {
+	both := stratum{u.sample, before.sample}
+	if !both.hasBoth() {
+		return o, false
+	}
+	o = unfinishedTest.run([]part{{stratum: &both, weight: 1}})
+	return o, u.Errors/u.share > 2*before.Errors/before.share && verdictAt(o.evidence, convincing) != Pass
+}
+
+func (c *check) orphansOf(s *Side) string {
+	return c.place.inEnvironment("{ " + traffic.And(c.spansOf(s), "kind != server", "kind != consumer", isOrphan) + " }")
+}
+
+// sampleOrphans looks among about so many traces of a period.
+func (c *check) sampleOrphans(ctx context.Context, s *Side, p period, traces float64) (u unfinished, err error) {
+	var finished, found float64
 	for _, one := range s.calm(p, s.own(where(c.series, isRequest))) {
 		total := one.Total()
 		calls, _ := total.Stored()
 		finished += calls
 	}
 	u.share = min(traces/max(finished, 1), 1)
-	u.query = c.place.inEnvironment("{ " + traffic.And(c.spansOf(s), "kind != server", "kind != consumer", condition) + " }")
-	steps := &spans.Selection{Query: u.query, Within: p.within(), Sample: spans.ByHash(u.share, 0), Page: comparedTraces, SpansOfTrace: 1}
-	steps.Within.End = min(steps.Within.End, uint64(c.End.Add(-orphanAge).UnixNano()))
-	if steps.Within.End <= steps.Within.Start {
-		return u, nil
-	}
-	var read, found float64
-	_, err = c.spanReader().Each(ctx, steps, func(_ context.Context, page *traceql.SearchAnswer) error {
-		for i := range page.Traces {
-			if page.Traces[i].End <= after {
-				continue
-			}
-			if found++; found <= maxExamples {
-				u.examples = append(u.examples, page.Traces[i].ID.String())
-			}
+	within := p.within()
+	within.End = min(within.End, uint64(c.End.Add(-orphanAge).UnixNano()))
+	err = c.eachSampled(ctx, c.orphansOf(s), within, u.share, func(t *traceql.TraceMatch) {
+		if found++; found <= maxExamples {
+			u.examples = append(u.examples, t.ID.String())
 		}
-		if read += float64(len(page.Traces)); read >= traces {
+	})
+	u.addPoint(&rollups.Point{Calls: u.share*finished + found, Errors: found})
+	return u, err
+}
+
+// countRunning counts in a share of the traces those that have a long span of the baseline, and were still running at the
+// end of its time, or before the rollout that has closed them. A stream may have begun long before.
+func (c *check) countRunning(ctx context.Context, end rollups.Minute, share float64) (n float64, err error) {
+	within := period{rollups.Of(c.Earliest), end}.within()
+	if !c.out.SameTime {
+		end = min(end, c.now.began)
+	}
+	then := uint64((end - 1).Time().UnixNano())
+	long := c.place.inEnvironment(fmt.Sprintf("{ %s && duration > %v }", c.spansOf(c.before), orphanAge))
+	err = c.eachSampled(ctx, long, within, share, func(t *traceql.TraceMatch) {
+		if t.End > then {
+			n++
+		}
+	})
+	return n, err
+}
+
+// eachSampled visits the newest matches in a share of the traces, up to about baselineTraces.
+func (c *check) eachSampled(ctx context.Context, query string, within storage.TimeRange, share float64, visit func(*traceql.TraceMatch)) error {
+	if within.End <= within.Start {
+		return nil
+	}
+	s := &spans.Selection{Query: query, Within: within, Sample: spans.ByHash(share, 0), Page: comparedTraces, SpansOfTrace: 1}
+	visited := 0
+	_, err := c.spanReader().Each(ctx, s, func(_ context.Context, page *traceql.SearchAnswer) error {
+		for i := range page.Traces {
+			visit(&page.Traces[i])
+		}
+		if visited += len(page.Traces); visited >= baselineTraces {
 			return spans.ErrStop
 		}
 		return nil
 	})
-	u.addPoint(&rollups.Point{Calls: u.share*finished + found, Errors: found})
-	return u, err
+	return err
 }

@@ -56,7 +56,7 @@ func TestHungRequestsWithholdAPass(t *testing.T) {
 		request func(*Request)
 		says    string
 	}{
-		"after the baseline": {says: "20 % of the requests finished a step over 20s ago and have not ended, against 0 %", fill: func(s *site) []string {
+		"after the baseline": {says: "20 % of the requests began over 20s ago and have sent only child spans, against 0 %", fill: func(s *site) []string {
 			replace(s, 36)
 			return s.hang("2", 10, 19, 10)
 		}},
@@ -127,6 +127,14 @@ func TestUsualOrphansAllowAPass(t *testing.T) {
 			s.hang("1", 0, 20, 6)
 			s.serve("2", 10, 20, 50, healthy)
 			s.hang("2", 10, 20, 6)
+		},
+		"streams with one query, that have moved in a slow rollout": func(s *site) {
+			s.serve("1", -20, 4, 50, healthy)
+			s.serve("2", 0, 20, 50, healthy)
+			for n := range 50 {
+				s.open("1", time.Duration(180+n%4)*time.Minute, 20, minute(-180))
+				s.open("2", time.Hour, 20, minute(n%4))
+			}
 		},
 		"streams that have connected again": func(s *site) {
 			s.serve("1", 0, 10, 50, healthy)
