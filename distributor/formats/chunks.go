@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"github.com/clewtrace/clew/distributor/lenient"
 	"github.com/clewtrace/clew/internal/grow"
@@ -41,33 +42,42 @@ func inChunks(read Translator) Translator {
 // chunks splits a JSON list of spans into shorter lists and passes them to each. A list is valid only until each
 // returns. The spans of a trace share a list unless they fill it, because a part of a span needs the others.
 func chunks(list []byte, each func([]byte) error) error {
-	all := make([][]byte, 2*len(list)/chunkBytes+1)
-	flush := func(i int) error {
-		if len(all[i]) == 0 {
+	all := make([]chunk, 2*len(list)/chunkBytes+1)
+	var text []byte
+	flush := func(c *chunk) error {
+		if c.bytes == 0 {
 			return nil
 		}
-		all[i][0] = '[' // in place of the first comma
-		err := each(append(all[i], ']'))
-		all[i] = all[i][:0]
-		return err
+		text = slices.Grow(text[:0], c.bytes+1)
+		for _, at := range c.elements {
+			text = append(append(text, ','), list[at[0]:at[1]]...)
+		}
+		text[0] = '[' // in place of the first comma
+		c.elements, c.bytes = c.elements[:0], 0
+		return each(append(text, ']'))
 	}
 	err := eachElement(list, func(d *jsontext.Decoder) error {
 		element, err := d.ReadValue()
 		if err != nil {
 			return fmt.Errorf("read a list in JSON: %w", err)
 		}
-		i := int(hashOfTrace(element) % uint32(len(all)))
-		all[i] = append(append(grow.Doubling(all[i], len(element)+2), ','), element...)
-		if len(all[i]) >= chunkBytes {
-			return flush(i)
+		c, end := &all[hashOfTrace(element)%uint32(len(all))], uint32(d.InputOffset())
+		c.elements = append(grow.Doubling(c.elements, 1), [2]uint32{end - uint32(len(element)), end})
+		if c.bytes += 1 + len(element); c.bytes >= chunkBytes {
+			return flush(c)
 		}
 		return nil
 	})
 	for i := 0; i < len(all) && err == nil; i++ {
-		err = flush(i)
-		all[i] = nil
+		err = flush(&all[i])
 	}
 	return err
+}
+
+// chunk has the start and the end of some elements of a list. A copy of them would double the memory of a request.
+type chunk struct {
+	elements [][2]uint32
+	bytes    int
 }
 
 // fieldOptions read only some fields of an element.
@@ -76,7 +86,7 @@ var fieldOptions = jsonv2.JoinOptions(listOptions, jsonv2.RejectUnknownMembers(f
 func hashOfTrace(span jsontext.Value) uint32 {
 	var ids struct{ TraceID jsontext.Value }
 	_ = jsonv2.Unmarshal(span, &ids, fieldOptions) // the translator reports what is wrong
-	return crc32.ChecksumIEEE(ids.TraceID)
+	return crc32.ChecksumIEEE(bytes.ToLower(bytes.TrimLeft(ids.TraceID, `"0`)))
 }
 
 // listOptions are the rules of encoding/json, such as names in any case, without its pass that only validates.

@@ -324,9 +324,8 @@ func TestPartsFarFromTheirSpansInALongList(t *testing.T) {
 	const traces = 2000
 	var wholes, parts []string
 	for n := 1; n <= traces; n++ {
-		ids := fmt.Sprintf(`"traceId":"%016x","id":"0000000000000001"`, n)
-		wholes = append(wholes, fmt.Sprintf(`{%s,"name":"get","kind":"SERVER","timestamp":%d}`, ids, start))
-		parts = append(parts, fmt.Sprintf(`{%s,"tags":{"late":%q}}`, ids, strings.Repeat("x", 3*chunkBytes/traces)))
+		wholes = append(wholes, fmt.Sprintf(`{"traceId":"%016x","id":"1","name":"get","kind":"SERVER","timestamp":%d}`, n, start))
+		parts = append(parts, fmt.Sprintf(` {"traceId":"%032X","id":"1","tags":{"late":%q}} `, n, strings.Repeat("x", 3*chunkBytes/traces)))
 	}
 	completed := 0
 	for _, s := range readAll(t, ZipkinJSON, []byte("["+strings.Join(append(wholes, parts...), ",")+"]")) {
