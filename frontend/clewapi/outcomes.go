@@ -33,7 +33,7 @@ type outcomesAnswer struct {
 	// Origin is the ID of the span in which the failure of the request arises, or else the first failure. After a timeout,
 	// that span need not have failed itself. It is omitted if no span has failed.
 	Origin string `json:"origin,omitempty"`
-	// OriginKind is the kind of that span in OTLP. Spans of different kinds can have one ID.
+	// OriginKind is the kind of that span in OTLP. Two spans of different kinds can have one ID.
 	OriginKind int32 `json:"originKind,omitempty"`
 	// Models is set if the trace may have spans of language models, so that its transcript is worth asking for.
 	Models bool `json:"models,omitempty"`

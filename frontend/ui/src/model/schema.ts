@@ -3318,7 +3318,7 @@ export interface components {
             origin?: string;
             /**
              * Format: int64
-             * @description `originKind` is the kind of that span in OTLP. Spans of different kinds can have one ID.
+             * @description `originKind` is the kind of that span in OTLP. Two spans of different kinds can have one ID.
              */
             originKind?: number;
             /** @description `request` is the span by which the trace is known, if that is not the root. */
