@@ -264,7 +264,8 @@ test('by keyboard alone, and with odd names', async () => {
   assert.equal(traces.length, 2);
 });
 
-test('unknown, loading, failed, incomplete', async () => {
+test('unknown, loading, failed, incomplete', async (t) => {
+  t.after(() => page.unrouteAll({ behavior: 'ignoreErrors' })); // a fetch that is under way fails when the browser closes
   await page.goto(`${base}/map?${shopTime}&service=Paym`);
   await page.getByText('Paym has no incoming or outgoing calls in this time range. Did you mean payment?').waitFor();
   assert.deepEqual(complaints, []);

@@ -27,7 +27,12 @@ const f = fixture(async (clew) => {
 });
 
 const words = async (locator) => (await locator.innerText()).replace(/\s+/g, ' ').trim();
-const headline = (trace) => words(f.page.locator(`[data-trace="${trace}"] .trace-headline`));
+
+async function headline(trace) {
+  const line = f.page.locator(`[data-trace="${trace}"] .trace-headline`);
+  await line.scrollIntoViewIfNeeded(); // a row has no inner text until a frame has shown it
+  return words(line);
+}
 
 test('a list names each trace after its request, with that outcome', async () => {
   for (const path of ['/search', `/search?traceID=${failed}&traceID=${slow}`]) {
