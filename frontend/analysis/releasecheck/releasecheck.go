@@ -16,7 +16,7 @@
 //	strays.go      leaves out the refused calls of a crawler
 //	leftout.go     doubts a pass if the spans that are no requests are much worse
 //	hidden.go      doubts a pass if more successful requests have spans that show a failure
-//	unfinished.go  doubts a pass if more requests never end
+//	unfinished.go  doubts a pass if more requests seem to hang
 //	sampling.go    doubts the failures that a new sampler may feign
 //	targets.go     finds the callers, and the versions that their clusters and addresses lead to
 //	hops.go        finds the addresses that lead to the service through a hop without a span

@@ -12,13 +12,13 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// A request that hangs sends no span, so the calls that finish look healthy. It leaves orphans: finished steps whose parent
-// is in the same process, and has not arrived. So does a stream or a long request for as long as it runs. In the baseline
-// those may have ended since, so there the long spans that were still running count too.
+// A request that hangs sends no span, so the calls that finish look healthy. It leaves orphans: child spans whose
+// parent span, in the same process, has not arrived. A stream or a long request leaves orphans too, while it runs. Those of
+// the baseline may have ended since, so its long spans count as orphans if they were still running at the time.
 
 const (
 	isOrphan = "nestedSetParent = 0"
-	// orphanAge is the time after which the parent of a step is missed. SDKs send their spans every 5 seconds.
+	// orphanAge is how old a child span must be before its parent span counts as missing. It is four export intervals of an SDK.
 	orphanAge = 20 * time.Second
 	// Unfinished requests matter if their number and their share have doubled, and the share has risen by this much.
 	leastUnfinishedRise = 0.01
