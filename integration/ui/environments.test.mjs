@@ -89,7 +89,8 @@ test('every request and every link but the logo keeps the environment, and no pa
   const lacking = [];
   await picker(page).selectOption('production');
   page.on('request', (r) => {
-    if (new URL(r.url()).searchParams.get('q')?.startsWith('{ trace:id=')) return; // a listed trace may begin in another environment
+    // A list asks for the requests of its own traces, which may begin in another environment.
+    if (/\/api\/clew\/search\?q=%7B\+trace%3Aid%3D[^&]*&outcomes=true&environment=&/.test(r.url())) return;
     if (/\/(api\/clew|tempo\/api)\/(?!environments|queries|links)/.test(r.url()) && !/environment=production|start=1&end=2/.test(r.url())) lacking.push(r.url());
   });
   await page.getByText('no rates today').first().waitFor({ state: 'detached' });
