@@ -136,7 +136,7 @@ type Plan struct {
 // Result counts spans, unless a field says otherwise.
 type Result struct {
 	Imported   int64 // in committed blocks
-	Duplicates int64 // dropped because the same block has an equal span
+	Duplicates int64 // merged with a copy in the same block
 	LeftOut    [Reasons]int64
 	Blocks     int // committed
 	Problems   int // pieces of the source that were not imported

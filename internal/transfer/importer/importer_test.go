@@ -192,6 +192,14 @@ func TestLeavesOutAndSaysSoFirst(t *testing.T) {
 		"--- begins", "3 spans: past retention", "1 span: too recent")
 }
 
+func TestSpanWithoutAStartIsNotPastRetention(t *testing.T) {
+	f := newFixture(t)
+	r := f.run(f.unit("mixed", slices.Concat(ago(1, day), ago(2, now.Sub(time.Unix(0, 0))))))
+	if want := ([Reasons]int64{Invalid: 1}); r.LeftOut != want || r.Imported != 1 {
+		t.Errorf("imported %d and left out %v, want 1 and %v", r.Imported, r.LeftOut, want)
+	}
+}
+
 func TestRunsAgainWithoutCountingTwice(t *testing.T) {
 	f := newFixture(t)
 	all := [][]byte{ago(1, 3*day), ago(2, 2*day), ago(3, day), ago(4, 5*day)}

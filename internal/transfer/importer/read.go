@@ -305,6 +305,9 @@ func (r *unitReader) assignHours(otlp []byte) (hours []uint64, err error) {
 	groupOf, group := map[uint64]int{}, 0
 	for i, start := range r.starts {
 		why, excluded := f.excludes(start)
+		if why == PastRetention && start == 0 { // it has no start, and no retention would be long enough
+			why = Invalid
+		}
 		if start < f.now {
 			r.j.newest = max(r.j.newest, start)
 		}
@@ -330,7 +333,9 @@ func (r *unitReader) assignHours(otlp []byte) (hours []uint64, err error) {
 		}
 		if excluded {
 			r.j.result.LeftOut[why]++
-			r.j.result.LeftOutTimes[why] = r.j.result.LeftOutTimes[why].with(start)
+			if why != Invalid {
+				r.j.result.LeftOutTimes[why] = r.j.result.LeftOutTimes[why].with(start)
+			}
 			r.groups = append(r.groups, 0)
 			continue
 		}

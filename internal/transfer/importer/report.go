@@ -124,7 +124,7 @@ func (p *Printer) Result(j *Job, r *Result, took time.Duration) {
 		p.Line("Times", "%s: choose this time range to see them", startsText(r.Times))
 	}
 	if r.Duplicates > 0 {
-		p.Line("Left out", "%s: duplicates", plural.Of(r.Duplicates, "span"))
+		p.Line("Merged", "%s: duplicates or parts of other spans", plural.Of(r.Duplicates, "span"))
 	}
 	for why, n := range r.LeftOut {
 		if n == 0 {
