@@ -17,7 +17,6 @@ import (
 // the baseline may have ended since, so its long spans count as orphans if they were still running at the time.
 
 const (
-	isOrphan = "nestedSetParent = 0"
 	// orphanAge is how old a child span must be before its parent span counts as missing. It is four export intervals of an SDK.
 	orphanAge = 20 * time.Second
 	// Unfinished requests matter if their number and their share have doubled, and the share has risen by this much.
@@ -77,7 +76,7 @@ func (u *unfinished) exceeds(before *unfinished) (o outcome, is bool) {
 }
 
 func (c *check) orphansOf(s *Side) string {
-	return c.place.inEnvironment("{ " + traffic.And(c.spansOf(s), "kind != server", "kind != consumer", isOrphan) + " }")
+	return c.place.inEnvironment("{ " + traffic.And(c.spansOf(s), traffic.AnyOrphan) + " }")
 }
 
 // sampleOrphans looks among about so many traces of a period.

@@ -100,7 +100,7 @@ func TestHungRequestsWithholdAPass(t *testing.T) {
 			a := s.ask(s.querier(), cmp.Or(c.end, 20), c.request)
 			r := a.Reasons[0]
 			isOther := func(id string) bool { return !slices.Contains(hung, id) }
-			isShown := strings.Contains(r.Query, isOrphan) && len(r.Examples) == maxExamples && !slices.ContainsFunc(r.Examples, isOther)
+			isShown := strings.Contains(r.Query, "nestedSetParent = 0") && len(r.Examples) == maxExamples && !slices.ContainsFunc(r.Examples, isOther)
 			if a.Verdict != Unknown || !isShown || !strings.Contains(r.Text, c.says) {
 				t.Errorf("%+v", a.Reasons)
 			}

@@ -17,6 +17,13 @@ import (
 // AnyIncoming is the condition for the requests of a service whose SERVER and CONSUMER spans are all requests.
 const AnyIncoming = "(kind = server || kind = consumer)"
 
+// AnyChild is the condition for the spans whose parent, if they have one, is in the same process. AnyOrphan selects those of
+// them whose parent is not stored.
+const (
+	AnyChild  = "kind != server && kind != consumer"
+	AnyOrphan = AnyChild + " && nestedSetParent = 0"
+)
+
 // Spans returns the condition for all spans of the service, including those of its sidecars.
 func (p *Profile) Spans() string {
 	terms := []string{p.Service.Condition()}

@@ -257,12 +257,12 @@ type orphan struct {
 
 // stepsIn returns the condition for the spans of some services whose parents are in the same process.
 func stepsIn(services []string) string {
-	return traffic.And(traffic.OfServices(services), "kind != server", "kind != consumer")
+	return traffic.And(traffic.OfServices(services), traffic.AnyChild)
 }
 
 // orphansIn returns the TraceQL for the orphans of some services.
 func orphansIn(services []string) string {
-	return "{ " + stepsIn(services) + " && nestedSetParent = 0 }"
+	return "{ " + traffic.And(traffic.OfServices(services), traffic.AnyOrphan) + " }"
 }
 
 // addedOrphans returns a sample of the orphans, if they are far more than usual, and stand for at least some requests.
