@@ -283,7 +283,10 @@ func TestReturnKeepsTheEndpointsOfTheEarlierSpell(t *testing.T) {
 
 // The proxy answers 200 whatever its last attempt has given, so only its attempts tell which requests are lost.
 func TestCustomersLackRequestsThatARetryHasSaved(t *testing.T) {
-	for _, hasClientSpans := range []bool{true, false} {
+	for _, c := range []struct {
+		hasClientSpans bool
+		routes         []string
+	}{{true, []string{"/cart"}}, {false, []string{"/cart"}}, {true, []string{"/cart", "/wishes"}}, {false, []string{"/cart", "/wishes"}}} {
 		lost := 0
 		w := worldOfCustomers(t).run(30, 30, func(m, i int) *step {
 			attempts := []bool{false} // which fail
@@ -295,8 +298,9 @@ func TestCustomersLackRequestsThatARetryHasSaved(t *testing.T) {
 			}
 			edge := named("ingress", server("edge", 1)).with("component", "proxy").with("customer.id", i).answering(200)
 			for _, fails := range attempts {
-				cart := routed("/cart", server("cart", 5, query(3).failing(fails, "read only"))).passing()
-				edge.children = append(edge.children, pick(hasClientSpans, client(1, cart).with("component", "proxy"), cart))
+				route := c.routes[i%len(c.routes)]
+				cart := routed(route, server("cart", 5, query(3).failing(fails, "read only"))).passing()
+				edge.children = append(edge.children, pick(c.hasClientSpans, named("egress "+route, client(1, cart)).with("component", "proxy"), cart))
 			}
 			return edge
 		})

@@ -494,7 +494,6 @@ func (fl *fleet) endpointOf(call *span) *span {
 func (h *hit) query() (query string, isWhole bool) {
 	isWhole = !h.isCut
 	slices.SortStableFunc(h.calls, func(a, b harmedCalls) int { return cmp.Compare(b.all, a.all) })
-	var outer []string
 	anyHandled := false
 	for _, calls := range h.calls {
 		switch {
@@ -510,32 +509,47 @@ func (h *hit) query() (query string, isWhole bool) {
 	if !anyHandled {
 		return query, isWhole
 	}
+	var outer []*span
 	for _, calls := range h.calls {
 		for _, call := range those(calls.sampled, (*span).failsEntry) {
 			top := call.lastGoneWrong()
-			outer = append(outer, h.fleet.spansEndingLike(top))
+			outer = append(outer, top)
 			h.services = append(h.services, top.service.Name)
 		}
 	}
-	slices.Sort(outer)
-	return fmt.Sprintf("(%s) && (%s)", query, strings.Join(slices.Compact(outer), " || ")), isWhole
+	return fmt.Sprintf("(%s) && (%s)", query, h.fleet.spansEndingLike(outer)), isWhole
 }
 
-// spansEndingLike returns the TraceQL for the spans that have gone wrong like s. If s is an attempt below a proxy, that
-// leaves out those beside which another attempt has succeeded, unless s shows that a request may be lost even so.
-func (fl *fleet) spansEndingLike(s *span) string {
-	profile, senders, kind := fl.profile(s.service), fl.sendersOf(s.service), "kind = "+traffic.KindName(s.sentKind)
-	outcome := s.outcome
-	if s.failed {
-		outcome = derived.OutcomeFailed
+// spansEndingLike returns the TraceQL for the spans that have gone wrong like any of some. If one is an attempt below a proxy,
+// that leaves out the attempts of its operation beside which another has succeeded, unless it shows that a request may be
+// lost even so.
+func (fl *fleet) spansEndingLike(some []*span) string {
+	type ending struct{ senders, wrong string }
+	var either []string
+	retried := map[ending][]string{} // the conditions for their operations
+	for _, s := range some {
+		profile, kind := fl.profile(s.service), "kind = "+traffic.KindName(s.sentKind)
+		outcome := s.outcome
+		if s.failed {
+			outcome = derived.OutcomeFailed
+		}
+		e := ending{fl.sendersOf(s.service), traffic.And(kind, profile.Outcome(outcome))}
+		isGoodAttempt := func(o *span) bool { return o.operation == s.operation && !o.wentWrong() }
+		if !s.awaited || slices.ContainsFunc(s.parent.children, isGoodAttempt) {
+			either = append(either, spansOf(e.senders, e.wrong))
+			continue
+		}
+		operation := traffic.OfOperation(s.operation)
+		good := spansOf(e.senders, traffic.And(kind, operation, profile.Outcome(derived.OutcomeOK)))
+		either = append(either, "("+good+" !~ "+spansOf(e.senders, traffic.And(operation, e.wrong))+")")
+		retried[e] = append(retried[e], operation)
 	}
-	wrong := spansOf(senders, traffic.And(kind, profile.Outcome(outcome)))
-	isGoodAttempt := func(o *span) bool { return o.operation == s.operation && !o.wentWrong() }
-	if !s.awaited || slices.ContainsFunc(s.parent.children, isGoodAttempt) {
-		return wrong
+	for e, operations := range retried { // the sample may lack rare operations
+		slices.Sort(operations)
+		either = append(either, spansOf(e.senders, traffic.And(e.wrong, "!("+strings.Join(slices.Compact(operations), " || ")+")")))
 	}
-	good := spansOf(senders, traffic.And(kind, traffic.OfOperation(s.operation), profile.Outcome(derived.OutcomeOK)))
-	return "(" + good + " !~ " + wrong + ")"
+	slices.Sort(either)
+	return strings.Join(slices.Compact(either), " || ")
 }
 
 // lastGoneWrong returns the outermost span that has waited for s and has gone wrong, or else s.
