@@ -26,3 +26,12 @@ func TestWhereSaysNoMoreThanTheSampleShows(t *testing.T) {
 		}
 	}
 }
+
+func TestCountIsNoLessThanItsList(t *testing.T) {
+	list := &List{Customers: make([]Customer, 2), Omitted: 3}
+	for stored, want := range map[int]int{4: 5, 5: 5, 6: 6} {
+		if got := (&Summary{Customers: stored}).Recounted(list).Customers; got != want {
+			t.Errorf("%d stored and 5 listed: got %d, want %d", stored, got, want)
+		}
+	}
+}

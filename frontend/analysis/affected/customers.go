@@ -189,14 +189,15 @@ func (l *List) AddQueries() {
 	}
 }
 
-// Recounted returns a summary with the number of customers in its list, if its own is a lower bound. The number never
-// falls, although spans may have expired.
+// Recounted returns a summary with the number of customers in its list, if its own is a lower bound or lacks late
+// spans. The number never falls, although spans may have expired.
 func (s *Summary) Recounted(l *List) *Summary {
-	if !s.AtLeast && s.Customers > 0 {
+	listed := len(l.Customers) + l.Omitted
+	if !s.AtLeast && s.Customers >= max(listed, 1) {
 		return s
 	}
 	counted := *s
-	counted.Customers = len(l.Customers) + l.Omitted
+	counted.Customers = listed
 	counted.AtLeast = s.AtLeast || l.AtLeast
 	counted.Approximate = false
 	return counted.Replacing(s)
