@@ -46,11 +46,16 @@ func (r *Report) MessageAbout(stored string) string {
 	if len(r.Counts) == 0 {
 		return ""
 	}
+	return stored + " stored, but " + r.Fields()
+}
+
+// Fields is the report without a word on what has become of the spans. The report must not be empty.
+func (r *Report) Fields() string {
 	var parts []string
 	for _, reason := range slices.Sorted(maps.Keys(r.Counts)) {
 		parts = append(parts, fmt.Sprintf("%d %s (%s)", r.Counts[reason], reason, r.examples[reason]))
 	}
-	return stored + " stored, but fields not understood: " + strings.Join(parts, ", ")
+	return "fields not understood: " + strings.Join(parts, ", ")
 }
 
 // Fold returns a name in lower case without separators, so that its spellings compare equal.

@@ -50,8 +50,8 @@ func (r *reader) problem(err error) {
 
 // warn reports what was passed over.
 func (r *reader) warn() {
-	if text := r.unread.Message(); text != "" {
-		r.out.Warning(text)
+	if len(r.unread.Counts) > 0 {
+		r.out.Warning(r.unread.Fields())
 	}
 	if n := r.unread.TooManyTags; n > 0 {
 		r.out.Problem(fmt.Errorf("%d of its spans have more than %d tags", n, formats.MaxTags))
@@ -121,11 +121,11 @@ func (r *reader) zipkinSpan(raw, traceID json.RawMessage) {
 			return
 		}
 	}
-	if r.zipkinBytes >= batchBytes/2 && !bytes.Equal(traceID, r.zipkinTrace) {
+	if r.zipkinBytes >= batchBytes && !bytes.Equal(traceID, r.zipkinTrace) {
 		r.flushZipkin()
 	}
 	r.zipkin, r.zipkinBytes, r.zipkinTrace = append(r.zipkin, raw), r.zipkinBytes+len(raw), traceID
-	if r.zipkinBytes >= batchBytes {
+	if r.zipkinBytes >= 2*batchBytes {
 		r.flushZipkin()
 	}
 }
