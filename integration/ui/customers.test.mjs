@@ -115,6 +115,7 @@ test('an SLO lists its customers on request, also on a phone in the dark', async
   await page.reload();
   await settled(page, '.customers table');
   assert.deepEqual(await listed(), names);
+  assert.ok((await downloaded()).some((line) => line.startsWith('"=""=1+1""",5,0')), 'the file lacks a customer, as text');
   for (const address of ['', '/service?name=cart&tab=customers']) {
     if (address) await open(address);
     assert.deepEqual(await axe(page), []);

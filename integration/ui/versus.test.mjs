@@ -81,11 +81,13 @@ test('the choice of last week is in the address, and follows to an operation and
   await showsLastWeek();
 });
 
-test('what an earlier day lacks is no change, also on a phone', async () => {
+test('what an earlier day lacks is no change, also on a phone in the dark', async () => {
   await page.setViewportSize({ width: 390, height: 844 });
+  await page.emulateMedia({ colorScheme: 'dark' });
   await choice(/day/i).click();
   await label(/A part of that time has no calls, so no totals are compared/);
   assert.equal(await page.locator('.earlier-figure').count(), 0);
+  assert.deepEqual(await axe(page), []);
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'the page scrolls sideways');
   for (const [query, text] of [
     [`versus=yesterday&${range(start - hour, start)}`, /^No calls are stored for /],
