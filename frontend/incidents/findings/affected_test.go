@@ -283,10 +283,12 @@ func TestReturnKeepsTheEndpointsOfTheEarlierSpell(t *testing.T) {
 
 // The proxy answers 200 whatever its last attempt has given, so only its attempts tell which requests are lost.
 func TestCustomersLackRequestsThatARetryHasSaved(t *testing.T) {
+	one, two := []string{"/cart"}, []string{"/cart", "/wishes"}
+	oneAlwaysSaved := []string{"/cart", "/cart", "/wishes", "/cart", "/wishes"}
 	for _, c := range []struct {
 		hasClientSpans bool
 		routes         []string
-	}{{true, []string{"/cart"}}, {false, []string{"/cart"}}, {true, []string{"/cart", "/wishes"}}, {false, []string{"/cart", "/wishes"}}} {
+	}{{true, one}, {false, one}, {true, two}, {false, two}, {true, oneAlwaysSaved}} {
 		lost := 0
 		w := worldOfCustomers(t).run(30, 30, func(m, i int) *step {
 			attempts := []bool{false} // which fail

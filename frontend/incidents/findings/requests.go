@@ -509,44 +509,59 @@ func (h *hit) query() (query string, isWhole bool) {
 	if !anyHandled {
 		return query, isWhole
 	}
-	var outer []*span
+	var lost, all []*span
 	for _, calls := range h.calls {
-		for _, call := range those(calls.sampled, (*span).failsEntry) {
+		for _, call := range calls.sampled {
 			top := call.lastGoneWrong()
-			outer = append(outer, top)
-			h.services = append(h.services, top.service.Name)
+			all = append(all, top)
+			if call.failsEntry() {
+				lost = append(lost, top)
+				h.services = append(h.services, top.service.Name)
+			}
 		}
 	}
-	return fmt.Sprintf("(%s) && (%s)", query, h.fleet.spansEndingLike(outer)), isWhole
+	return fmt.Sprintf("(%s) && (%s)", query, h.fleet.spansEndingLike(lost, all)), isWhole
 }
 
-// spansEndingLike returns the TraceQL for the spans that have gone wrong like any of some. If one is an attempt below a proxy,
-// that leaves out the attempts of its operation beside which another has succeeded, unless it shows that a request may be
-// lost even so.
-func (fl *fleet) spansEndingLike(some []*span) string {
-	type ending struct{ senders, wrong string }
-	var either []string
-	retried := map[ending][]string{} // the conditions for their operations
-	for _, s := range some {
-		profile, kind := fl.profile(s.service), "kind = "+traffic.KindName(s.sentKind)
+// maxRetriedOperations keeps a query within the parser's limit on filters, also if a list of customers repeats it.
+const maxRetriedOperations = 10
+
+// spansEndingLike returns the TraceQL for the spans that have gone wrong like those of some lost requests. If those are
+// attempts below a proxy, it leaves out the attempts beside which another has succeeded, unless they show that a request may
+// be lost even so. That takes a term for each operation in all, which has the spans of saved requests too.
+func (fl *fleet) spansEndingLike(lost, all []*span) string {
+	type ending struct{ senders, kind, outcome string }
+	endingOf := func(s *span) ending {
 		outcome := s.outcome
 		if s.failed {
 			outcome = derived.OutcomeFailed
 		}
-		e := ending{fl.sendersOf(s.service), traffic.And(kind, profile.Outcome(outcome))}
-		isGoodAttempt := func(o *span) bool { return o.operation == s.operation && !o.wentWrong() }
-		if !s.awaited || slices.ContainsFunc(s.parent.children, isGoodAttempt) {
-			either = append(either, spansOf(e.senders, e.wrong))
-			continue
-		}
-		operation := traffic.OfOperation(s.operation)
-		good := spansOf(e.senders, traffic.And(kind, operation, profile.Outcome(derived.OutcomeOK)))
-		either = append(either, "("+good+" !~ "+spansOf(e.senders, traffic.And(operation, e.wrong))+")")
-		retried[e] = append(retried[e], operation)
+		return ending{fl.sendersOf(s.service), "kind = " + traffic.KindName(s.sentKind), fl.profile(s.service).Outcome(outcome)}
 	}
-	for e, operations := range retried { // the sample may lack rare operations
-		slices.Sort(operations)
-		either = append(either, spansOf(e.senders, traffic.And(e.wrong, "!("+strings.Join(slices.Compact(operations), " || ")+")")))
+	var either []string
+	others := map[ending][]string{} // for attempts: the conditions that exclude the operations with a term
+	for _, s := range lost {
+		isGoodAttempt := func(o *span) bool { return o.operation == s.operation && !o.wentWrong() }
+		if e := endingOf(s); !s.awaited || slices.ContainsFunc(s.parent.children, isGoodAttempt) {
+			either = append(either, spansOf(e.senders, traffic.And(e.kind, e.outcome)))
+		} else {
+			others[e] = nil
+		}
+	}
+	terms := 0
+	for _, s := range all {
+		e, operation := endingOf(s), traffic.OfOperation(s.operation)
+		isOther := "!(" + operation + ")"
+		if known, isAttempt := others[e]; isAttempt && terms < maxRetriedOperations && !slices.Contains(known, isOther) {
+			good := spansOf(e.senders, traffic.And(e.kind, operation, fl.profile(s.service).Outcome(derived.OutcomeOK)))
+			either = append(either, "("+good+" !~ "+spansOf(e.senders, traffic.And(e.kind, operation, e.outcome))+")")
+			others[e] = append(known, isOther)
+			terms++
+		}
+	}
+	for e, conditions := range others {
+		slices.Sort(conditions)
+		either = append(either, spansOf(e.senders, traffic.And(append([]string{e.kind, e.outcome}, conditions...)...)))
 	}
 	slices.Sort(either)
 	return strings.Join(slices.Compact(either), " || ")
