@@ -93,5 +93,7 @@ func testCommitter(t *testing.T, first, present string) {
 	for _, p := range all {
 		p.Flush(t)
 	}
+	// An ingester that was slow to answer while it restarted is skipped for some seconds, and has no replica here.
+	testwait.Until(t, "an answer is complete", func() bool { _, said, err := a.Ask(t.Context(), traffic.ID(0)); return err == nil && said == "" })
 	traffic.Check(t, a, "after the committer was killed")
 }
