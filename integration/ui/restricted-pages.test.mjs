@@ -1,4 +1,4 @@
-// The breakdown, dependency, model and search pages behind the gateway and a prefix, also for a namespace-restricted user.
+// The breakdown, dependency, model, search and service pages behind the gateway and a prefix, also for a namespace-restricted user.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { after, before, test } from 'node:test';
@@ -18,7 +18,7 @@ function service(name, id, parentSpanId) {
     startTimeUnixNano: `${start + from}000000`, endTimeUnixNano: `${start + to}000000`, attributes: list(attributes),
   });
   const spans = [
-    span(0, 2, `work of ${name}`, 0, 100),
+    span(0, 2, `work of ${name}`, 0, 100, { 'customer.id': `customer_secret_of_${name}` }),
     ...[1, 2, 3, 4, 5].map((n) => span(n, 3, 'query', 10 * n, 10 * n + 9, { 'db.system.name': 'postgresql', 'server.address': 'pg', 'db.query.text': `SELECT secret_of_${name} FROM t WHERE id = ${n}` })),
     span(6, 3, 'chat', 60, 90, { 'gen_ai.request.model': `model_secret_of_${name}`, 'gen_ai.conversation.id': 'talk', 'gen_ai.usage.input_tokens': '7', 'gen_ai.prompt': `Tell the secret_of_${name}` }),
   ];
@@ -92,6 +92,12 @@ for (const [user, seesBank] of [['ann', true], ['tim', false]]) {
       await page.goto(`${app}/${list}values=all`);
       await check((name) => new RegExp(`^model_secret_of_${name}$`));
     }
+
+    await page.goto(`${app}/service?name=cart&tab=customers`);
+    await page.getByRole('link', { name: 'customer_secret_of_cart' }).waitFor();
+    await page.goto(`${app}/service?name=cart`);
+    await page.getByRole('group', { name: 'Compare with' }).getByRole('button', { name: /week/i }).click();
+    await page.locator('.comparison-label').getByText(/^No calls are stored for /).waitFor();
 
     await page.goto(`${app}/errors?outcome=refused`);
     await page.locator('.errors-none').getByText(seesBank ? 'No span was refused' : 'Refusals and cancellations are hidden from you').waitFor();
