@@ -21,7 +21,7 @@ type readableTenant struct {
 // readableTenants returns the tenants that the browser can read without logging in again.
 func (g *Gateway) readableTenants(r *http.Request, p *access.Grant) (out []readableTenant) {
 	for _, name := range g.access.Readable(r, p) {
-		out = append(out, readableTenant{name, g.base + tenantPrefix + name + startPage})
+		out = append(out, readableTenant{name, g.uiRoot(name)})
 	}
 	return out
 }

@@ -16,7 +16,7 @@ func TestBasePath(t *testing.T) {
 			c.BasePath = "/clew/ui/"
 			g, s := newGateway(t, c)
 			ann := newVisitor(t, g)
-			const page = "/api/traces/v1/a/services"
+			const page = "/api/traces/v1/a/"
 			for in, want := range map[string]string{
 				"/a": "/clew/ui" + page, "/api/traces/v1/a": "/clew/ui" + page,
 				page + "?x=%2F": "/clew/ui/password/a/login?rd=" + url.QueryEscape("/clew/ui"+page+"?x=%2F"), "//evil.example.test": "", "/clew/uix/a": "",
@@ -41,10 +41,10 @@ func TestBasePath(t *testing.T) {
 				t.Fatalf("after the login: %d", w.Code)
 			}
 			account := s.last.Header.Get("Clew-Account")
-			if s.last.URL.Path != "/services" || s.last.Header.Get("X-Forwarded-Prefix") != "/clew/ui/api/traces/v1/a" || !strings.Contains(account, `"at":"/clew/ui/api/traces/v1/a/services"`) || !strings.Contains(account, `"logout":"/clew/ui/password/a/logout"`) {
+			if s.last.URL.Path != "/" || s.last.Header.Get("X-Forwarded-Prefix") != "/clew/ui/api/traces/v1/a" || !strings.Contains(account, `"at":"/clew/ui/api/traces/v1/a/"`) || !strings.Contains(account, `"logout":"/clew/ui/password/a/logout"`) {
 				t.Errorf("the web app gets %s, %v", s.last.URL, s.last.Header)
 			}
-			if body := ann.ask("POST", sent+"/password/a/logout", nil).Body.String(); !strings.Contains(body, `href="/clew/ui/api/traces/v1/a/services"`) || len(ann.cookies) > 0 {
+			if body := ann.ask("POST", sent+"/password/a/logout", nil).Body.String(); !strings.Contains(body, `href="/clew/ui/api/traces/v1/a/"`) || len(ann.cookies) > 0 {
 				t.Errorf("after the logout: cookies %v,\n%s", ann.cookies, body)
 			}
 		})

@@ -179,7 +179,7 @@ func TestRefused(t *testing.T) {
 func TestRedirects(t *testing.T) {
 	g, _ := newGateway(t, write(t, t.TempDir(), twoTenants, roles))
 	for in, want := range map[string]string{
-		"/api/traces/v1/a": "/api/traces/v1/a/services", "/a": "/api/traces/v1/a/services", "/api/traces/v1/a%00%0D%0Ab": "/api/traces/v1/a%00%0D%0Ab/services",
+		"/api/traces/v1/a": "/api/traces/v1/a/", "/a": "/api/traces/v1/a/", "/api/traces/v1/a%00%0D%0Ab": "/api/traces/v1/a%00%0D%0Ab/",
 		"/evil.example.test": "", "//evil.example.test": "", "//a": "", "/%2Fa": "", `/\evil.example.test`: "",
 	} {
 		w := httptest.NewRecorder()

@@ -58,7 +58,7 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		g.refusePath(w, r, name, http.StatusBadRequest, "the path names no tenant, or leads through . or ..")
 		return
 	}
-	if r.Method == http.MethodGet && (r.URL.Path == at || rest == "" && r.URL.RawQuery == "") {
+	if r.Method == http.MethodGet && r.URL.Path == at {
 		g.redirectToPage(w, r, name, "", http.StatusFound)
 		return
 	}

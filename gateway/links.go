@@ -61,16 +61,17 @@ func (g *Gateway) serveLink(w http.ResponseWriter, r *http.Request) bool {
 
 // redirectToPage leads to a page of a tenant, with the request's query. page is escaped and has no leading slash.
 func (g *Gateway) redirectToPage(w http.ResponseWriter, r *http.Request, name, page string, code int) {
-	to := (&url.URL{Path: g.base + tenantPrefix + name}).EscapedPath() // the name may be anything
-	switch {
-	case r.URL.RawQuery != "": // without a page, the UI chooses one by the parameters
-		to += "/" + page + "?" + r.URL.RawQuery
-	case page == "":
-		to += startPage
-	default:
-		to += "/" + page
+	to := g.uiRoot(name) + page
+	if r.URL.RawQuery != "" {
+		to += "?" + r.URL.RawQuery
 	}
 	http.Redirect(w, r, to, code)
+}
+
+// uiRoot returns the escaped path of a tenant's UI. It names no page, because only then does the UI choose the page and
+// apply what the browser remembers for the user.
+func (g *Gateway) uiRoot(name string) string {
+	return (&url.URL{Path: g.base + tenantPrefix + name + "/"}).EscapedPath()
 }
 
 // askForTenant answers with a form. It lists no tenants, because the visitor has not logged in.

@@ -19,10 +19,10 @@ func TestLinks(t *testing.T) {
 				link, page string
 				redirects  bool
 			}{
-				{"/a/", "/services", true},
+				{"/a/", "/", true},
 				{"/a/trace/7?uiFind=%2F&x", "/trace/7?uiFind=%2F&x", true},
 				{"/a/trace/a%2Fb%0D", "/trace/a%2Fb%0D", true},
-				{"/", "/services", m.single},
+				{"/", "/", m.single},
 				{"?service=cart", "/?service=cart", m.single},
 				{"/trace/7?uiFind=8", "/trace/7?uiFind=8", m.single},
 				{"/trace/../../b/search", "", false},
@@ -50,7 +50,7 @@ func TestLinks(t *testing.T) {
 func TestVisitorNamesTheTenant(t *testing.T) {
 	g, _ := newGateway(t, write(t, t.TempDir(), strings.ReplaceAll(twoTenants, "name: b", "name: bank"), roles))
 	v := newVisitor(t, g)
-	for link, page := range map[string]string{"/": "/services", "/trace/7?x=1": "/trace/7?x=1"} {
+	for link, page := range map[string]string{"/": "/", "/trace/7?x=1": "/trace/7?x=1"} {
 		if body := v.ask("GET", link, nil).Body.String(); !strings.Contains(body, `name="tenant"`) || strings.Contains(body, "bank") {
 			t.Errorf("%s must have the form, and name no tenant:\n%s", link, body)
 		}

@@ -49,7 +49,7 @@ func (g *Gateway) logout(w http.ResponseWriter, r *http.Request, t *access.Tenan
 	if len(left) > 0 {
 		p.Text = append(p.Text, "You are still logged in to "+strings.Join(left, ", ")+".")
 	}
-	again := loginpage.Action{Label: "Log in again", URL: g.base + tenantPrefix + t.Name + startPage, Primary: true}
+	again := loginpage.Action{Label: "Log in again", URL: g.uiRoot(t.Name), Primary: true}
 	if all {
 		addProviderLogouts(w, r, &p, from, cmp.Or(r.PostFormValue("hint"), hint)) // the form has one if the session ended earlier
 	} else if name := l.Provider(); name != "" || len(left) > 0 {

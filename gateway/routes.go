@@ -34,9 +34,6 @@ const deletionsPath, deletionsRoute = "/api/clew/deletions", "deletions"
 // checkPath is the path of the release check, which is read-only even with POST.
 const checkPath = "/api/clew/check"
 
-// startPage is a tenant's landing page. With Jaeger's UI, it redirects to the search page.
-const startPage = "/services"
-
 // route says what a request needs and where it goes.
 type route struct {
 	permission authz.Permission

@@ -125,7 +125,7 @@ func TestLogin(t *testing.T) {
 	if resp, body := alice.Ask(http.MethodGet, base+"/api/traces/v1/shop/api/services", nil); resp.StatusCode != 200 || !strings.Contains(body, `"data"`) {
 		t.Errorf("services: %s %.300s", resp.Status, body)
 	}
-	if resp, body := alice.Ask(http.MethodGet, base+"/api/traces/v1/annex/search", nil); resp.StatusCode != 200 || !strings.Contains(body, "v1/shop/services") || strings.Contains(body, "v1/bank/search") {
+	if resp, body := alice.Ask(http.MethodGet, base+"/api/traces/v1/annex/search", nil); resp.StatusCode != 200 || !strings.Contains(body, "v1/shop/") || strings.Contains(body, "v1/bank/") {
 		t.Errorf("a session of shop at a tenant with the same login: %s %.1000s", resp.Status, body)
 	}
 	if resp, _ := alice.Ask(http.MethodGet, base+"/api/traces/v1/bank/api/services", nil); !strings.HasPrefix(resp.Request.URL.String(), issuer) {

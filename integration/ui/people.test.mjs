@@ -60,7 +60,7 @@ test('who has no role reads which name was seen, and gets in as somebody else', 
   await page.reload();
   await page.getByRole('link', { name: 'Go to vault' }).click(); // whose people log in as those of shop
   await page.locator('.account summary').click();
-  assert.equal(page.url(), `${base}/api/traces/v1/vault/services`);
+  await page.waitForURL(`${base}/api/traces/v1/vault/services`);
   gateway.write('rbac_file', rbac);
 
   await page.goto(`${base}/api/traces/v1/bank/search`);

@@ -25,7 +25,7 @@ for (const keep of [false, true]) {
     await page.getByRole('link', { name: 'Log in with 127.0.0.1' }).click();
     await logInAtProvider(page);
     await page.locator('.account summary').click();
-    assert.equal(page.url(), `${base}/api/traces/v1/shop/services`);
+    await page.waitForURL(`${base}/api/traces/v1/shop/services`);
     await page.getByRole('button', { name: 'Log out' }).click();
     await page.getByText('Ended: shop (as alice).').waitFor();
     await page.getByRole('link', { name: 'Log in again' }).click();
@@ -33,7 +33,7 @@ for (const keep of [false, true]) {
     await page.getByLabel('Password').fill('open sesame');
     await page.getByRole('button', { name: 'Log in', exact: true }).click();
     await page.locator('.account').waitFor();
-    assert.equal(page.url(), `${base}/api/traces/v1/shop/services`);
+    await page.waitForURL(`${base}/api/traces/v1/shop/services`);
     assert.deepEqual((await context.cookies(`${base}/`)).map((c) => c.path), ['/team/clew/', '/team/clew/']); // the session, and the mark of the logout
     assert.deepEqual(elsewhere, []);
     await context.close();

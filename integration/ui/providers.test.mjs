@@ -62,7 +62,7 @@ async function logIn(row) {
   const failed = page.getByLabel('Details for your administrator');
   await menu.or(failed).first().waitFor();
   if (await failed.isVisible()) assert.fail(await page.locator('main').innerText());
-  assert.equal(page.url(), `${proxy.url}/api/traces/v1/${row.name}/services`);
+  await page.waitForURL(`${proxy.url}/api/traces/v1/${row.name}/services`);
   await page.close();
   row.context = context;
   return context;

@@ -48,6 +48,34 @@ after(async () => {
   await gateway?.stop();
 });
 
+test('behind the gateway, a browser remembers the namespaces of each user', async (t) => {
+  const context = await newContext(browser);
+  t.after(() => context.close());
+  const page = await context.newPage();
+  const shownNamespaces = async () => {
+    await page.waitForURL((url) => url.pathname.endsWith('/services'));
+    await page.getByRole('navigation', { name: 'Main' }).waitFor();
+    return new URL(page.url()).searchParams.get('namespaces') ?? '';
+  };
+  const logIn = async (user) => {
+    await context.clearCookies();
+    await page.goto(`${gateway.base}/shop`);
+    await page.getByLabel('Name').fill(user);
+    await page.getByLabel('Password').fill('open sesame');
+    await page.getByRole('button', { name: 'Log in', exact: true }).click();
+    return shownNamespaces();
+  };
+
+  assert.equal(await logIn('ann'), '');
+  await page.getByRole('combobox', { name: 'Namespaces' }).selectOption('bank');
+  assert.equal(await logIn('tim'), '');
+  assert.equal(await logIn('ann'), 'bank');
+  for (const [address, want] of [[app, 'bank'], [`${app}/`, 'bank'], [`${gateway.base}/shop/`, 'bank'], [`${app}/services`, '']]) {
+    await page.goto(address);
+    assert.equal(await shownNamespaces(), want, address);
+  }
+});
+
 for (const [user, seesBank] of [['ann', true], ['tim', false]]) {
   test(`behind the gateway, the pages show statements and messages of ${seesBank ? 'all namespaces' : 'one namespace'}`, async (t) => {
     const context = await newContext(browser);
