@@ -24,14 +24,15 @@ func isPage(path string) bool {
 }
 
 // serveLink answers the short links /{tenant}, /{tenant}/{page} and /{page}, and reports whether r is one. It checks no
-// credentials, because the page that a link leads to does. A redirect that another tenant could change is temporary.
+// credentials, because the page that a link leads to does. The redirects are temporary, because a browser never asks again
+// for a permanent one.
 func (g *Gateway) serveLink(w http.ResponseWriter, r *http.Request) bool {
 	if !isCleanPath(r.URL) {
 		return false
 	}
 	get := r.Method == http.MethodGet || r.Method == http.MethodHead
 	page := strings.TrimPrefix(normalizedPath(r.URL), "/")
-	first, rest, deeper := strings.Cut(page, "/")
+	first, rest, _ := strings.Cut(page, "/")
 	name, _ := url.PathUnescape(first) // normalizedPath has escaped it
 	named := g.access.Tenant(name) != nil
 	only := g.access.OnlyTenant()
@@ -39,8 +40,6 @@ func (g *Gateway) serveLink(w http.ResponseWriter, r *http.Request) bool {
 		page = ""
 	}
 	switch {
-	case get && named && !deeper:
-		g.redirectToPage(w, r, name, "", http.StatusMovedPermanently)
 	case get && named && isPage(rest):
 		g.redirectToPage(w, r, name, rest, http.StatusFound)
 	case !isPage(page):

@@ -104,7 +104,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		w.Header().Set("Allow", "GET, HEAD")
 		http.Error(w, "method not allowed", http.StatusMethodNotAllowed)
-	case p == "" || p == "/" || p == "/services": // /services is the start page of Clew's UI, where a gateway sends users
+	case p == "" || p == "/" || p == "/services": // /services is the start page of Clew's UI, which users have bookmarked
 		// The UI derives its base path from the URL, and would mistake the "trace" in a prefix such as
 		// /api/traces/v1/TENANT/ for one of its own routes.
 		frontend.RedirectBelow(w, r, "search", http.StatusFound)

@@ -166,6 +166,7 @@ test('the address of a page has its own namespaces, whatever the reader chose la
   await go('services');
   assert.equal(await picker.inputValue(), '');
   await page.goto(`${clew.ui}/`);
+  await page.waitForURL(/\/services\?/);
   assert.equal(await picker.inputValue(), 'money');
   await picker.selectOption('');
 });

@@ -26,11 +26,14 @@ function service(name, id, parentSpanId) {
 }
 
 before(async () => {
-  const role = (name, permission, more) => ({ name, resources: ['traces'], tenants: ['shop'], permissions: [permission], ...more });
+  const role = (name, permission, more) => ({ name, resources: ['traces'], tenants: ['shop', 'annex'], permissions: [permission], ...more });
   const binding = (role, name) => ({ name: role, roles: [role], subjects: [{ kind: 'user', name }] });
   gateway = await startGateway({
     prefix: '/team/clew', settings: { 'gateway.base_path': '/team/clew' },
-    tenants: () => [{ name: 'shop', users: [withPassword('ann'), withPassword('tim')], tokens: [{ subject: 'app', sha256: createHash('sha256').update('hush').digest('hex') }] }],
+    tenants: () => [
+      { name: 'shop', users: [withPassword('ann'), withPassword('tim')], tokens: [{ subject: 'app', sha256: createHash('sha256').update('hush').digest('hex') }] },
+      { name: 'annex', users: [withPassword('ann')] },
+    ],
     rbac: {
       roles: [role('read', 'read'), role('some', 'read', { namespaces: ['cart'] }), role('write', 'write')],
       roleBindings: [binding('read', 'ann'), binding('some', 'tim'), binding('write', 'app')],
@@ -57,22 +60,30 @@ test('behind the gateway, a browser remembers the namespaces of each user', asyn
     await page.getByRole('navigation', { name: 'Main' }).waitFor();
     return new URL(page.url()).searchParams.get('namespaces') ?? '';
   };
-  const logIn = async (user) => {
-    await context.clearCookies();
-    await page.goto(`${gateway.base}/shop`);
+  const logIn = async (user, tenant) => {
+    await page.goto(`${gateway.base}/${tenant}`);
     await page.getByLabel('Name').fill(user);
     await page.getByLabel('Password').fill('open sesame');
     await page.getByRole('button', { name: 'Log in', exact: true }).click();
     return shownNamespaces();
   };
 
-  assert.equal(await logIn('ann'), '');
+  assert.equal(await logIn('ann', 'shop'), '');
   await page.getByRole('combobox', { name: 'Namespaces' }).selectOption('bank');
-  assert.equal(await logIn('tim'), '');
-  assert.equal(await logIn('ann'), 'bank');
+  await context.clearCookies();
+  assert.equal(await logIn('tim', 'shop'), '');
+  await context.clearCookies();
+  assert.equal(await logIn('ann', 'shop'), 'bank');
+  assert.equal(await logIn('ann', 'annex'), '');
   for (const [address, want] of [[app, 'bank'], [`${app}/`, 'bank'], [`${gateway.base}/shop/`, 'bank'], [`${app}/services`, '']]) {
     await page.goto(address);
     assert.equal(await shownNamespaces(), want, address);
+  }
+  for (const from of ['shop', 'annex']) {
+    await page.goto(`${gateway.base}/${from}/services`);
+    await page.locator('.account summary').click();
+    await page.getByRole('navigation', { name: 'Tenants' }).getByRole('link', { name: 'shop' }).click();
+    await page.waitForURL(`${app}/services?namespaces=bank`);
   }
 });
 

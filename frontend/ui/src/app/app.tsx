@@ -3,6 +3,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { LoginEnded } from './account';
 import { ChooseTenant } from './choose-tenant';
 import { tenantParam } from '../state/login';
+import { rememberedNamespaces } from '../state/namespaces';
 import { refreshIfStale } from '../state/range';
 import { currentLocation, href, namespacesParam, navigate, useEnvironment, useLocation, type PageProps } from '../state/router';
 import { match, routes, type Route } from './routes';
@@ -51,8 +52,10 @@ function Outlet() {
   const hasColors = useServiceColors(path !== '/upload'); // the page for files promises to make no requests
   useEffect(() => {
     if (path !== '/') return;
+    const query = new URLSearchParams(currentLocation().query);
+    // Only a visit that names no page gets the remembered ones. The address of a page says what it shows, to anybody.
+    if (!query.has(namespacesParam)) query.set(namespacesParam, rememberedNamespaces());
     // The Jaeger UI served its search at this path.
-    const { query } = currentLocation();
     navigate(href([...query.keys()].every((name) => [...rangeNames, tenantParam, environmentParam, namespacesParam].includes(name)) ? '/services' : '/search', query), { replace: true });
   }, [path]);
   useEffect(() => {

@@ -1,6 +1,6 @@
 // The namespaces whose services the lists show. They are separated by commas, and none means all.
 import { account, chosenTenant } from './login';
-import { currentLocation, href, namespacesParam, navigate, setQuery, useLocation } from './router';
+import { currentLocation, href, namespacesParam, navigate, useLocation } from './router';
 
 /** Each tenant, or behind the gateway each of its users, has its own namespaces. */
 const storageKey = `clew.namespaces ${document.baseURI} ${account?.user ?? chosenTenant}`;
@@ -20,10 +20,11 @@ export function setNamespaces(list: string): void {
   }
 }
 
-// Only a visit that names no page gets the remembered ones. The address of a page says what it shows, to anybody.
-try {
-  const { path, query } = currentLocation();
-  if (path === '/' && !query.has(namespacesParam)) setQuery({ [namespacesParam]: localStorage.getItem(storageKey) ?? '' });
-} catch {
-  // localStorage is blocked.
+/** Returns the namespaces that the user chose last. */
+export function rememberedNamespaces(): string {
+  try {
+    return localStorage.getItem(storageKey) ?? '';
+  } catch {
+    return ''; // localStorage is blocked
+  }
 }

@@ -1,0 +1,1 @@
+import{ec as e}from"./index-ka5KHH_t.js";function t({label:t,value:n,choices:r,onChange:i}){return e(`div`,{class:`segmented`,role:`group`,"aria-label":t},r.map(t=>e(`button`,{type:`button`,key:t.value,"aria-pressed":t.value===n,title:t.what,onClick:()=>t.value!==n&&i(t.value)},t.label)))}export{t};

@@ -1,1 +1,0 @@
-import{Ro as e}from"./index-DsbksvlW.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};

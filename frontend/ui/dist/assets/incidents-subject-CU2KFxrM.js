@@ -1,0 +1,1 @@
+import{Lo as e}from"./index-ka5KHH_t.js";var t=(t,n)=>e(`api/clew/breakdown`,t,n);export{t};

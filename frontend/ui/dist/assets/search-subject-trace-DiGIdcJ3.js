@@ -1,0 +1,1 @@
+import{Ii as e,Ri as t,Vs as n,ec as r}from"./index-ka5KHH_t.js";function i({of:{outcome:i,status:a}}){if(i===`failed`)return r(`span`,{class:`badge error`},r(n,{name:`error`}),`Failed `,a);let o=e(i);return o?r(`span`,{class:`badge plain`,title:t[o].meaning},t[o].title,` `,a):a?r(`span`,{class:`badge plain`,title:`Status of the request`},a):null}export{i as t};
