@@ -22,6 +22,9 @@ func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, d
 		return out, err
 	}
 	defer leave()
+	if ctx.Err() != nil {
+		return out, context.Cause(ctx)
+	}
 	d.metrics.queueSeconds.Observe(time.Since(began).Seconds())
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -196,6 +196,9 @@ func (w *worker) withLimits(ctx context.Context, query func(context.Context)) {
 		return
 	}
 	defer leave()
+	if ctx.Err() != nil {
+		return
+	}
 	ctx, cancel := context.WithTimeoutCause(tenant.NewContext(w.queryContext(ctx), w.id), w.cfg.Timeout, errTimeout)
 	defer cancel()
 	ctx, release := w.o.Memory.Account(ctx)

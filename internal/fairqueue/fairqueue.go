@@ -43,7 +43,8 @@ func New(capacity func() int, tenantCapacity func(string) int) *Queue {
 	return &Queue{capacity: capacity, tenantCapacity: tenantCapacity, tenants: map[string]*tenantQueue{}}
 }
 
-// Enter waits until a job may run. leave must be called when it has ended.
+// Enter waits until a job may run. leave must be called when it has ended. ctx ends only the wait: a job that has its
+// slot is not refused, because callers report an error as a full queue.
 func (q *Queue) Enter(ctx context.Context, id string) (leave func(), err error) {
 	leave = func() {
 		q.mu.Lock()
@@ -73,9 +74,11 @@ func (q *Queue) Enter(ctx context.Context, id string) (leave func(), err error) 
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if k := slices.Index(t.waiting, start); k < 0 {
-		q.release(id) // the job was started just as ctx was cancelled
-	} else if t.waiting = slices.Delete(t.waiting, k, k+1); len(t.waiting) == 0 {
+	k := slices.Index(t.waiting, start)
+	if k < 0 {
+		return leave, nil
+	}
+	if t.waiting = slices.Delete(t.waiting, k, k+1); len(t.waiting) == 0 {
 		q.waiting = slices.DeleteFunc(q.waiting, func(o *tenantQueue) bool { return o == t })
 		q.removeIdle(t)
 	}

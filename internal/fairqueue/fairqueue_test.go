@@ -123,3 +123,20 @@ func TestPlacesForOthers(t *testing.T) {
 		flood(8, func() {})
 	})
 }
+
+// TestFreeSlotAfterTheWait checks that a job whose time to wait is over is refused only if it would have to wait.
+func TestFreeSlotAfterTheWait(t *testing.T) {
+	q := New(func() int { return 1 }, func(string) int { return 0 })
+	over, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 100 { // a select chooses at random
+		leave, err := q.Enter(over, "a")
+		if err != nil {
+			t.Fatalf("with a free slot: %v", err)
+		}
+		if _, err := q.Enter(over, "a"); !errors.Is(err, context.Canceled) {
+			t.Fatalf("without a free slot: %v", err)
+		}
+		leave()
+	}
+}
