@@ -192,9 +192,11 @@ func (h *history) round(step string, n int) {
 	h.sum.rounds[step]++
 }
 
-// ask queries traces until the process has exited, and checks the results. During WAL replay, a result
-// that reports the replay may lack spans.
+// ask queries traces until the process has exited, and checks the results. A result may lack spans only if it
+// says so, and only during WAL replay or after a harness.Stall.
 func (h *history) ask(ctx context.Context, p *harness.Process, rng *rand.Rand) {
+	const skipped = 6 * time.Second // a little longer than queries skip a slow ingester
+	var stalled time.Time
 	for ctx.Err() == nil {
 		k, ok := h.Any(rng)
 		if !ok {
@@ -202,14 +204,18 @@ func (h *history) ask(ctx context.Context, p *harness.Process, rng *rand.Rand) {
 			continue
 		}
 		owed, records := h.Owed(k), h.OwedRecords(k)
+		began := time.Now()
 		spans, said, err := p.Ask(ctx, h.ID(k))
-		replaying := strings.HasSuffix(said, "failed=0; replaying")
+		if time.Since(began) >= harness.Stall {
+			stalled = time.Now()
+		}
+		partial := strings.HasSuffix(said, "failed=0; replaying") || said != "" && time.Since(stalled) < skipped
 		switch {
 		case errors.Is(err, harness.ErrLate): // the limit is short here, and the machine may be busy
-		case errors.Is(err, harness.ErrStatus) && !replaying, err == nil && said != "" && !replaying:
+		case errors.Is(err, harness.ErrStatus) && !partial, err == nil && said != "" && !partial:
 			h.t.Errorf("trace %d: %v; answer says %q", k, err, said)
 		case err == nil:
-			if replaying {
+			if partial {
 				owed, records = [harness.Parts]bool{}, [harness.Parts]bool{}
 			}
 			v := harness.Judge(owed, spans).And(harness.JudgeRecords(records, spans))

@@ -222,10 +222,21 @@ func (p *Process) Metric(t *testing.T, name string) (sum float64) {
 	return sum
 }
 
-// SpansOf returns the spans of a trace.
+// Stall is the shortest timeout of a query's sources. A query that takes as long on a busy machine may say that it is
+// incomplete. So may those of the next seconds, which skip the ingester that was slow.
+const Stall = time.Second
+
+// SpansOf returns the spans of a trace, from a complete answer. It asks again only after a Stall.
 func (p *Process) SpansOf(t *testing.T, id trace.ID) []*tracepb.Span {
 	t.Helper()
+	began := time.Now()
 	spans, said, err := p.Ask(t.Context(), id)
+	if said != "" && time.Since(began) >= Stall {
+		testwait.Until(t, "an answer is complete after a stall", func() bool {
+			spans, said, err = p.Ask(t.Context(), id)
+			return said == ""
+		})
+	}
 	if err != nil || said != "" {
 		t.Fatalf("trace %s: %v %s", id, err, said)
 	}
