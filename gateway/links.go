@@ -24,8 +24,8 @@ func isPage(path string) bool {
 }
 
 // serveLink answers the short links /{tenant}, /{tenant}/{page} and /{page}, and reports whether r is one. It checks no
-// credentials, because the page that a link leads to does. The redirects are temporary, because a browser never asks again
-// for a permanent one.
+// credentials, because the page that a link leads to does. The redirects are temporary, because browsers cache
+// permanent ones.
 func (g *Gateway) serveLink(w http.ResponseWriter, r *http.Request) bool {
 	if !isCleanPath(r.URL) {
 		return false
@@ -67,8 +67,8 @@ func (g *Gateway) redirectToPage(w http.ResponseWriter, r *http.Request, name, p
 	http.Redirect(w, r, to, code)
 }
 
-// uiRoot returns the escaped path of a tenant's UI. It names no page, because only then does the UI choose the page and
-// apply what the browser remembers for the user.
+// uiRoot returns the escaped path of a tenant's UI. Link to it rather than to /services, because the UI restores
+// the user's saved namespaces only at its root URL.
 func (g *Gateway) uiRoot(name string) string {
 	return (&url.URL{Path: g.base + tenantPrefix + name + "/"}).EscapedPath()
 }
